@@ -13,7 +13,7 @@ export type BackgroundTask = Background | (() => void | Promise<void>);
 export abstract class BackgroundService implements OnApplicationBootstrap, BeforeApplicationShutdown {
   @Inject(BOOT) protected readonly boot!: Boot;
   #tasks: readonly BackgroundTask[] = [];
-  #stopped: Promise<unknown> | undefined;
+  #stopCompletion: Promise<unknown> | undefined;
 
   protected abstract start(): readonly BackgroundTask[];
 
@@ -26,7 +26,7 @@ export abstract class BackgroundService implements OnApplicationBootstrap, Befor
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    await (this.#stopped ??= Promise.all(
+    await (this.#stopCompletion ??= Promise.all(
       this.#tasks.map(async (task) => (typeof task === 'function' ? task() : task.stop())),
     ));
   }

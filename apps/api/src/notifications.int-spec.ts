@@ -167,10 +167,10 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
 
   it('are told once of an outage of the store or of Redis, although two replicas run', async () => {
     const replica = await start();
-    const away = `${store.url}-away`;
-    await rename(store.url, away);
+    const movedFolder = `${store.url}-away`;
+    await rename(store.url, movedFolder);
     expect(await titles(1)).toEqual(['[CRITICAL] Store unavailable (cluster "fresh").']);
-    await rename(away, store.url);
+    await rename(movedFolder, store.url);
     expect(await titles(1)).toEqual(['[RESOLVED] Store unavailable (cluster "fresh").']);
     await admin.client.config('SET', 'maxmemory', '1');
     expect(await titles(1)).toEqual(['[CRITICAL] Redis is full (cluster "fresh").']);

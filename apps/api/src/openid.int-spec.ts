@@ -254,8 +254,8 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
   it('gets an error while the provider is unavailable, and can still use an API key', async () => {
     const { browser } = await signIn('ben');
     const before = api;
-    const [nobody] = await freePorts(1);
-    api = await start({ issuer: `http://127.0.0.1:${nobody}` });
+    const [unusedPort] = await freePorts(1);
+    api = await start({ issuer: `http://127.0.0.1:${unusedPort}` });
     expect(await json(browser, '/v1/session/openid')).toMatchObject({
       code: 'openid.unreachable',
       status: 503,

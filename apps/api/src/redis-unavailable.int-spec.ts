@@ -27,7 +27,7 @@ await describeWith(requireRedis(), 'while Redis is unavailable', (program) => {
     store.remove();
   });
 
-  async function expectAway(): Promise<void> {
+  async function expectUnavailable(): Promise<void> {
     for (const refused of [
       await call(api, 'requestBackup', 503, { params }),
       await call(api, 'listJobs', 503),
@@ -95,7 +95,7 @@ await describeWith(requireRedis(), 'while Redis is unavailable', (program) => {
       () => api.boot.fastRedis.client.status,
       (status) => status !== 'ready',
     );
-    await expectAway();
+    await expectUnavailable();
     await redis.restart();
     await expectBack();
   });
@@ -106,7 +106,7 @@ await describeWith(requireRedis(), 'while Redis is unavailable', (program) => {
       () => fetch(`${api.url}/v1/jobs`, { headers: { authorization: `Bearer ${api.tokens.viewer}` } }),
       ({ status }) => status === 503,
     );
-    await expectAway();
+    await expectUnavailable();
     redis.resume();
     await expectBack();
   });

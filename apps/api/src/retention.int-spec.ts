@@ -149,11 +149,11 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       clusters: 1,
       damaged: [{ cluster: 'prod', problems: 1, snapshots: 5 }],
     });
-    const said = await until(
+    const metricsText = await until(
       () => api.boot.telemetry.metricsText(),
       (text) => text.includes('kloset_retention_stopped{'),
     );
-    expect(said).toContain('kloset_check_sound{cluster="prod",store="main"} 0');
+    expect(metricsText).toContain('kloset_check_sound{cluster="prod",store="main"} 0');
   });
 
   it('queues a drill, and shows its result with the cluster', async () => {

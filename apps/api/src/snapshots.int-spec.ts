@@ -198,8 +198,8 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     const { kvs } = await restored.client.range('\0', { rangeEnd: '\0' });
     await restored.stop();
     expect(kvs.map(({ key }) => String(key))).toEqual(['/registry/pods/1']);
-    const nobody = { params: { snapshot: ids[1]! }, query: { prefix: '/nobody/' } };
-    expect((await call(api, 'downloadSnapshot', 404, nobody)).body.code).toBe('look.no-such-key');
+    const emptyPrefixRequest = { params: { snapshot: ids[1]! }, query: { prefix: '/nobody/' } };
+    expect((await call(api, 'downloadSnapshot', 404, emptyPrefixRequest)).body.code).toBe('look.no-such-key');
   });
 
   it('can be named as the latest of a cluster', async () => {
@@ -383,23 +383,23 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
   it('are not reported as absent if their store was never reached', async () => {
     const late = { ...store, url: `${store.url}-late` };
     const other = await start(late);
-    const away = { code: 'storage.missing' };
+    const unavailableProblem = { code: 'storage.missing' };
     await untilScanned(other, 'locked');
     await until(
       () => call(other, 'readStore', 200, { params: { store: 'main' } }),
       ({ body }) => body.state === 'unreachable',
     );
     for (const query of ['cluster=prod', 'store=main', 'cluster=never', 'proof=mismatch']) {
-      expect((await call(other, 'listSnapshots', 503, { query })).body).toMatchObject(away);
+      expect((await call(other, 'listSnapshots', 503, { query })).body).toMatchObject(unavailableProblem);
     }
     expect((await call(other, 'listSnapshots', 200)).body).toMatchObject({
       items: [{ id: lockedId, store: 'locked' }],
-      unreachable: [{ store: 'main', ...away }],
+      unreachable: [{ store: 'main', ...unavailableProblem }],
     });
     const query = 'cluster=prod';
     for (const snapshot of ['latest', ids[0]!]) {
       expect((await call(other, 'readSnapshot', 503, { params: { snapshot }, query })).body).toMatchObject(
-        away,
+        unavailableProblem,
       );
     }
     await call(other, 'readSnapshot', 200, { params: { snapshot: lockedId } });

@@ -109,10 +109,10 @@ await describeWith(requireRedis(), 'webhooks', (program) => {
   async function whileThereAreNone(start: () => Promise<TestApi>): Promise<void> {
     const handle = connectRedis({ url: redis.url });
     const stream = keys.events(handle.prefix);
-    const tell = (ageMs: number) =>
+    const emitOverdue = (ageMs: number) =>
       emitEvent(handle, 'cluster.overdue', { cluster: 'red', store: 'main', ageMs, objectiveMs: 1 });
     await handle.client.xgroup('CREATE', stream, 'webhooks', '$', 'MKSTREAM');
-    const { id } = await tell(BEFORE);
+    const { id } = await emitOverdue(BEFORE);
     const without = await start();
     await until(
       () => handle.client.xinfo('GROUPS', stream),
@@ -120,7 +120,7 @@ await describeWith(requireRedis(), 'webhooks', (program) => {
       (groups) => JSON.stringify(groups).includes(`"pending",0,"last-delivered-id","${id}"`),
     );
     await without.close();
-    await tell(MEANWHILE);
+    await emitOverdue(MEANWHILE);
     await handle.close();
   }
 

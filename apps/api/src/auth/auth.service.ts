@@ -74,13 +74,13 @@ export class AuthService {
 
   /** Starts a browser session. @throws PlatformError `auth.unauthenticated`; ApiError `auth.other-site` */
   async signInWithKey(
-    given: string,
+    apiKey: string,
     request: Request,
     response: Response,
     cookie: CookieOptions,
   ): Promise<Session> {
     requireSameOrigin(request, this.#publicUrl);
-    const key = given.trim();
+    const key = apiKey.trim();
     if (this.apiKeys.authenticate(key) === undefined) {
       await this.rateLimits.chargeAddress(request);
       throw new PlatformError('auth.unauthenticated', 'Unknown API key.', {

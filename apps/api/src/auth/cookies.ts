@@ -18,12 +18,12 @@ export function cookieOptions(
   publicUrl: string | undefined,
   origin = request.headers.origin,
 ): CookieOptions {
-  const known = publicUrl === undefined ? undefined : new URL(publicUrl);
-  const isKnown = known !== undefined && known.origin === origin;
+  const parsedPublicUrl = publicUrl === undefined ? undefined : new URL(publicUrl);
+  const isKnown = parsedPublicUrl !== undefined && parsedPublicUrl.origin === origin;
   return {
     httpOnly: true,
     sameSite: 'strict',
     secure: request.secure || origin?.startsWith('https:') === true,
-    path: isKnown ? known.pathname.replace(/(?<=.)\/$/, '') : '/',
+    path: isKnown ? parsedPublicUrl.pathname.replace(/(?<=.)\/$/, '') : '/',
   };
 }

@@ -36,14 +36,14 @@ export function listMatchingGroups(claims: Claims, { groups, groupsClaim }: Prov
     });
   }
   const claim = readClaim(claims, groupsClaim);
-  const own = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim.map(String) : [];
-  const [first, ...others] = groups.map(({ group }) => group).filter((group) => own.includes(group));
+  const claimedGroups = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim.map(String) : [];
+  const [first, ...otherGroups] = groups.map(({ group }) => group).filter((group) => claimedGroups.includes(group));
   // The groups are kept in the session cookie, which has a size limit.
-  if (first !== undefined) return [first, ...others.slice(0, MAX_OTHER_GROUPS)];
-  if (own.length > 0) {
+  if (first !== undefined) return [first, ...otherGroups.slice(0, MAX_OTHER_GROUPS)];
+  if (claimedGroups.length > 0) {
     throw new ApiError(
       'auth.no-group',
-      `None of your groups has access: ${own.slice(0, MAX_GROUPS_SHOWN).join(', ')}.`,
+      `None of your groups has access: ${claimedGroups.slice(0, MAX_GROUPS_SHOWN).join(', ')}.`,
       {
         advice: 'Ask the operator of etcd-kloset to add one of these groups to api.openid.groups.',
       },

@@ -35,7 +35,7 @@ export interface OpenId {
    * @param search the query string of the callback URL
    * @throws ApiError `openid.unreachable`, `auth.sign-in-failed`, `auth.no-group`
    */
-  finish(begun: string, search: string): Promise<SignedIn>;
+  finish(signInToken: string, search: string): Promise<SignedIn>;
 }
 
 interface SignedIn {
@@ -73,13 +73,13 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
         code_challenge: createHash('sha256').update(verifier).digest('base64url'),
         code_challenge_method: 'S256',
       });
-      const begun = await tokens.seal({ state, nonce, verifier, back }, Date.now() + SIGN_IN_MS);
-      return { url: url.href, begun };
+      const signInToken = await tokens.seal({ state, nonce, verifier, back }, Date.now() + SIGN_IN_MS);
+      return { url: url.href, begun: signInToken };
     },
-    async finish(begun, search) {
-      const kept = await tokens.open(begun);
-      if (kept === undefined) throw signInExpiredError(publicUrl);
-      const { state, nonce, verifier, back } = kept as Record<string, string>;
+    async finish(signInToken, search) {
+      const signInState = await tokens.open(signInToken);
+      if (signInState === undefined) throw signInExpiredError(publicUrl);
+      const { state, nonce, verifier, back } = signInState as Record<string, string>;
       const { authorizationCodeGrant, buildEndSessionUrl } = await importOpenIdClient();
       try {
         const [client, answer] = await callTokenEndpoint(provider, (each) =>

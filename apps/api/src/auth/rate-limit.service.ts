@@ -48,10 +48,10 @@ export class RateLimitService {
 }
 
 function createLimiter(kind: string, points: number, redis: RedisHandle, redisMonitor: RedisMonitor) {
-  const common = { points, duration: MINUTE_S };
-  const memory = new RateLimiterMemory(common);
+  const limiterOptions = { points, duration: MINUTE_S };
+  const memory = new RateLimiterMemory(limiterOptions);
   const shared = new RateLimiterRedis({
-    ...common,
+    ...limiterOptions,
     storeClient: redis.client,
     keyPrefix: `${redis.prefix}:rate-limit:${kind}`,
     // Callers over the limit are rejected without a Redis command.

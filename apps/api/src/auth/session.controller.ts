@@ -13,7 +13,7 @@ import { RateLimitService } from './rate-limit.service.ts';
 import { SessionsService } from './sessions.service.ts';
 
 /** The cookie that holds the sign-in state while the user is at the provider. */
-const BEGUN = 'etcd-kloset-sign-in';
+const SIGN_IN_COOKIE = 'etcd-kloset-sign-in';
 
 /** These routes are public. They are still rate-limited, by caller or else by address. */
 @Controller()
@@ -64,7 +64,7 @@ export class SessionController {
   ): Promise<Answer<undefined>> {
     const back = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
     const { url, begun } = await this.#requireOpenId().begin(back);
-    response.cookie(BEGUN, begun, {
+    response.cookie(SIGN_IN_COOKIE, begun, {
       ...this.#publicCookieOptions(request),
       sameSite: 'lax',
       maxAge: SIGN_IN_MS,
@@ -78,10 +78,10 @@ export class SessionController {
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
     const cookie = this.#publicCookieOptions(request);
-    response.clearCookie(BEGUN, cookie);
+    response.clearCookie(SIGN_IN_COOKIE, cookie);
     const { search } = new URL(request.originalUrl, 'http://here');
     const { person, back, signOutUrl } = await this.#requireOpenId().finish(
-      readCookie(request, BEGUN) ?? '',
+      readCookie(request, SIGN_IN_COOKIE) ?? '',
       search,
     );
     await this.sessions.startSession(person, response, cookie, signOutUrl);

@@ -32,7 +32,7 @@ export class SessionsService {
   readonly #tokens: Tokens;
   readonly #signOutTokens: Tokens;
   /** Sessions that were signed out through this replica. Other replicas find them in Redis. */
-  readonly #ended = new LRUCache<string, true>({ max: MOST_ENDED });
+  readonly #endedSessions = new LRUCache<string, true>({ max: MOST_ENDED });
   readonly #boot: Boot;
   readonly #apiKeys: ApiKeysService;
   readonly #redis: RedisHandle;
@@ -102,7 +102,7 @@ export class SessionsService {
     response.clearCookie(COOKIE, cookie);
     const content = await this.#readSessionCookie(request);
     if (content === undefined) return undefined;
-    this.#ended.set(content.jti, true);
+    this.#endedSessions.set(content.jti, true);
     const name = names.endedSession(this.#redis.prefix, content.jti);
     // Without Redis the cookie is still cleared, but other replicas cannot learn of the revocation.
     if (!this.#redisMonitor.isAvailable()) return undefined;
@@ -110,16 +110,16 @@ export class SessionsService {
     const encrypted = await this.#redis.client
       .getdel(names.signOut(this.#redis.prefix, content.jti))
       .catch(() => null);
-    const kept = encrypted === null ? undefined : await this.#signOutTokens.open(encrypted);
-    return kept?.jti === content.jti ? (kept['signOutUrl'] as string) : undefined;
+    const signOutState = encrypted === null ? undefined : await this.#signOutTokens.open(encrypted);
+    return signOutState?.jti === content.jti ? (signOutState['signOutUrl'] as string) : undefined;
   }
 
   #findPrincipal(holder: Holder): Principal | undefined {
     if ('hash' in holder) return this.#apiKeys.findPrincipalByHash(holder.hash);
     const { openid } = this.#boot.config.api;
     if (holder.issuer !== openid?.issuer) return undefined;
-    const own = [holder.group, ...(holder.otherGroups ?? [])];
-    const groups = openid.groups.filter(({ group }) => own.includes(group));
+    const holderGroups = [holder.group, ...(holder.otherGroups ?? [])];
+    const groups = openid.groups.filter(({ group }) => holderGroups.includes(group));
     // Without its first group, the session could see other clusters than the person signed in for.
     return groups.some(({ group }) => group === holder.group)
       ? combineGroupPermissions(holder.name, groups)
@@ -133,9 +133,9 @@ export class SessionsService {
   }
 
   async #hasEnded(id: string): Promise<boolean> {
-    if (this.#ended.has(id)) return true;
+    if (this.#endedSessions.has(id)) return true;
     if (!this.#redisMonitor.isAvailable()) return false;
-    const found = await this.#redis.client.exists(names.endedSession(this.#redis.prefix, id)).catch(() => 0);
-    return found > 0;
+    const endedCount = await this.#redis.client.exists(names.endedSession(this.#redis.prefix, id)).catch(() => 0);
+    return endedCount > 0;
   }
 }

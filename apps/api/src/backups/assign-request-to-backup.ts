@@ -40,8 +40,8 @@ export async function assignRequestToBackup(
   request: RequestJob,
   { delayMs = 0 }: { readonly delayMs?: number } = {},
 ): Promise<Dispatched> {
-  const decided = await readRequestState(redis, request.request);
-  if (decided?.state === 'accepted') return decided;
+  const requestState = await readRequestState(redis, request.request);
+  if (requestState?.state === 'accepted') return requestState;
 
   const { name, store } = cluster;
   const { backup, joined } = await new ClusterBackupQueue(redis, queue, {

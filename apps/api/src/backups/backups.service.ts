@@ -76,9 +76,9 @@ export class BackupsService {
   }
 
   async cancel(caller: Principal, id: string): Promise<JobView> {
-    const found = await this.#findVisibleJob(caller, id);
-    await this.redisMonitor.runIfAvailable(() => cancelBackup(this.redis, this.queues, found));
-    return this.#describeJob(found);
+    const foundJob = await this.#findVisibleJob(caller, id);
+    await this.redisMonitor.runIfAvailable(() => cancelBackup(this.redis, this.queues, foundJob));
+    return this.#describeJob(foundJob);
   }
 
   /** Queues a new backup with the labels of a failed one. @throws ApiError `job.not-failed` */
@@ -98,26 +98,26 @@ export class BackupsService {
 
   /** The confirmation goes through the store, because a job in Redis is not trusted. @throws StorageError */
   async #confirmNewCluster({ name, store }: RegisteredCluster): Promise<void> {
-    const opened = await this.boot.stores.open(store, 'backup');
+    const openedStore = await this.boot.stores.open(store, 'backup');
     await this.storeIndex.scanCluster(store, name);
     const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     if (newest === undefined) return;
-    await acknowledge(clusterByName(opened.store, opened.ring, name), [
+    await acknowledge(clusterByName(openedStore.store, openedStore.ring, name), [
       newClusterConfirmation(newest.insteadOf ?? newest.id),
     ]);
   }
 
   /** Finds a job that the caller may see. @throws ApiError `job.not-found` */
   async #findVisibleJob(caller: Principal, id: string): Promise<FoundJob> {
-    const found = await this.redisMonitor.runIfAvailable(() => findJob(this.redis, this.queues, id));
+    const foundJob = await this.redisMonitor.runIfAvailable(() => findJob(this.redis, this.queues, id));
     if (caller.clusters !== undefined) await this.clusterAccess.listAll();
-    if (!this.clusterAccess.maySee(caller, found.job.data.cluster)) throw noSuchJobError(id);
-    return found;
+    if (!this.clusterAccess.maySee(caller, foundJob.job.data.cluster)) throw noSuchJobError(id);
+    return foundJob;
   }
 
-  async #describeJob(found: FoundJob): Promise<JobView> {
-    const view = await this.redisMonitor.runIfAvailable(() => describeJob(this.redis, found));
-    if (view === undefined) throw noSuchJobError(found.job.data.backup);
+  async #describeJob(foundJob: FoundJob): Promise<JobView> {
+    const view = await this.redisMonitor.runIfAvailable(() => describeJob(this.redis, foundJob));
+    if (view === undefined) throw noSuchJobError(foundJob.job.data.backup);
     const [verified] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
     return verified!;
   }

@@ -80,10 +80,10 @@ async function notifyCommitted(
 }
 
 async function finalizeById(queue: BackupsQueue, id: string, context: FinalizeContext): Promise<void> {
-  const found = await jobWithState(queue, id);
+  const foundJob = await jobWithState(queue, id);
   // A failed attempt that will be retried does not finish the backup.
-  if (found?.state === 'completed' || found?.state === 'failed')
-    await finalizeBackup(context, queue, found.job, found.state);
+  if (foundJob?.state === 'completed' || foundJob?.state === 'failed')
+    await finalizeBackup(context, queue, foundJob.job, foundJob.state);
 }
 
 /**

@@ -11,7 +11,7 @@ const DAY_MS = 24 * 3600 * 1000;
 /** The claim on a key expires after this time if the replica that holds it dies. */
 const CLAIM_MS = 60_000;
 
-const remembered = z.object({ request: z.string(), answer: z.unknown().optional() });
+const storedResponseSchema = z.object({ request: z.string(), answer: z.unknown().optional() });
 
 /** Implements the `Idempotency-Key` header. */
 @Injectable()
@@ -34,13 +34,13 @@ export class IdempotencyService {
     if (key === undefined) return work();
     const { client, prefix } = this.redis;
     const name = keys.idempotency(prefix, hashJson([principal.name, key]));
-    const same = hashJson(request);
-    const mine = JSON.stringify({ request: same });
-    const isFirst = await orRedisError(client.set(name, mine, 'PX', CLAIM_MS, 'NX'));
-    if (isFirst !== 'OK') return readStoredResponse(await orRedisError(client.get(name)), same) as Result;
+    const requestHash = hashJson(request);
+    const claim = JSON.stringify({ request: requestHash });
+    const isFirst = await orRedisError(client.set(name, claim, 'PX', CLAIM_MS, 'NX'));
+    if (isFirst !== 'OK') return readStoredResponse(await orRedisError(client.get(name)), requestHash) as Result;
     try {
       const answer = await work();
-      await orRedisError(client.set(name, JSON.stringify({ request: same, answer }), 'PX', DAY_MS));
+      await orRedisError(client.set(name, JSON.stringify({ request: requestHash, answer }), 'PX', DAY_MS));
       return answer;
     } catch (error) {
       // Release the key so that a retry does the work. If Redis is unavailable, the key expires by itself.
@@ -50,9 +50,9 @@ export class IdempotencyService {
   }
 }
 
-function readStoredResponse(found: string | null, request: string): unknown {
-  const first = remembered.parse(JSON.parse(found ?? '{"request":""}'));
-  if (found !== null && first.request !== request) {
+function readStoredResponse(storedJson: string | null, request: string): unknown {
+  const first = storedResponseSchema.parse(JSON.parse(storedJson ?? '{"request":""}'));
+  if (storedJson !== null && first.request !== request) {
     throw new ApiError(
       'idempotency.other-request',
       'This Idempotency-Key was already used for a different request.',

@@ -11,7 +11,7 @@ interface JobFilter {
   readonly states: readonly JobView['state'][] | undefined;
 }
 
-interface Found extends JobPosition {
+interface ListedJob extends JobPosition {
   readonly state: JobState;
   readonly queue: BackupsQueue;
 }
@@ -34,10 +34,10 @@ export async function listJobs(
 ): Promise<Page<JobView>> {
   const after = decodeCursor(cursor, position);
   const items: JobView[] = [];
-  for await (const [found, view] of iterateAllJobs(redis, [...backups.values()], filter, after)) {
+  for await (const [foundJob, view] of iterateAllJobs(redis, [...backups.values()], filter, after)) {
     items.push(view);
     // A full page always gets a cursor, to save a look-ahead. The last page may therefore be empty.
-    if (items.length === limit) return { items, next: encodeCursor(toListPosition(found)) };
+    if (items.length === limit) return { items, next: encodeCursor(toListPosition(foundJob)) };
   }
   return { items };
 }
@@ -47,7 +47,7 @@ async function* iterateAllJobs(
   queues: readonly BackupsQueue[],
   filter: JobFilter,
   after: Position | undefined,
-): AsyncGenerator<readonly [Found, JobView]> {
+): AsyncGenerator<readonly [ListedJob, JobView]> {
   const isStateWanted = (state: JobView['state']): boolean => filter.states?.includes(state) ?? true;
   const parts = [
     ...(after?.part === 'ended' ? [] : [iterateUnfinishedJobs(queues, after)]),
@@ -64,7 +64,7 @@ async function* iterateAllJobs(
   ];
   for (const part of parts) {
     for await (const batch of part) {
-      const views = await Promise.all(batch.map((found) => describeJobIfMatching(redis, found, filter)));
+      const views = await Promise.all(batch.map((foundJob) => describeJobIfMatching(redis, foundJob, filter)));
       for (const [at, view] of views.entries()) {
         if (view !== undefined && isStateWanted(view.state)) yield [batch[at]!, view];
       }
@@ -74,7 +74,7 @@ async function* iterateAllJobs(
 
 async function describeJobIfMatching(
   redis: RedisHandle,
-  { queue, id, state }: Found,
+  { queue, id, state }: ListedJob,
   filter: JobFilter,
 ): Promise<JobView | undefined> {
   const job = await queue.getJob(id);
@@ -86,8 +86,8 @@ async function describeJobIfMatching(
 async function* iterateUnfinishedJobs(
   queues: readonly BackupsQueue[],
   after: Position | undefined,
-): AsyncGenerator<Found[]> {
-  const found = await Promise.all(
+): AsyncGenerator<ListedJob[]> {
+  const jobLists = await Promise.all(
     queues.flatMap((queue) =>
       OPEN.map(async (state) => {
         const jobs = (await queue.getJobs([state], 0, -1)) as (Job | undefined)[];
@@ -98,11 +98,11 @@ async function* iterateUnfinishedJobs(
     ),
   );
   // A job that changed its state between the queries appears twice.
-  const byId = new Map(found.flat().map((each) => [each.id, each]));
+  const byId = new Map(jobLists.flat().map((each) => [each.id, each]));
   yield [...byId.values()].sort(compareNewestFirst).filter((each) => isAfterCursor(each, after));
 }
 
-function toListPosition({ at, id, state }: Found): Position {
+function toListPosition({ at, id, state }: ListedJob): Position {
   return { part: isFinished(state) ? 'ended' : 'open', at, id };
 }
 
@@ -131,13 +131,13 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
 ): AsyncGenerator<EndedJob<Of>[]> {
   let from = after;
   for (;;) {
-    const most = from === undefined ? '+inf' : from.at;
-    const found = await Promise.all(
+    const maxScore = from === undefined ? '+inf' : from.at;
+    const jobLists = await Promise.all(
       queues.flatMap((queue) =>
         states.map(async (state) => {
           const flat = await redis.client.zrevrangebyscore(
             queue.toKey(state),
-            most,
+            maxScore,
             '-inf',
             'WITHSCORES',
             'LIMIT',
@@ -148,7 +148,7 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
         }),
       ),
     );
-    const batch = found
+    const batch = jobLists
       .flat()
       .sort(compareNewestFirst)
       .filter((each) => isAfterCursor(each, from))

@@ -58,7 +58,7 @@ await describeWith(requireRedis(), 'a backup whose chunks are being processed', 
     const worker = openWorker(redis, QUEUE, async (job, token) => {
       const parent = { id: job.id!, queue: job.queueQualifiedName };
       const chunk = { backup, attempt, sequence: 0 };
-      const seal = {
+      const encryptionJob = {
         version: 1,
         chunk,
         store: 'main',
@@ -67,7 +67,7 @@ await describeWith(requireRedis(), 'a backup whose chunks are being processed', 
         bytes: 3,
         level: 3,
       };
-      await addChild(parent, chunks, { ...seal, version: 1 });
+      await addChild(parent, chunks, { ...encryptionJob, version: 1 });
       await job.updateProgress(progress);
       await job.updateData({ ...job.data, step: 'commit' });
       await waitForChildren(redis, job, token);
@@ -81,8 +81,8 @@ await describeWith(requireRedis(), 'a backup whose chunks are being processed', 
 
     const chunk = { backup, attempt, sequence: 0 };
     await staging.reserveAndPut(chunk, 'main', Buffer.from('plain'));
-    const sealed = await staging.replaceBySealed(chunk, Buffer.from('sealed'), 'd'.repeat(64), 'a mac');
-    await staging.stored(chunk, sealed);
+    const encryptedChunk = await staging.replaceBySealed(chunk, Buffer.from('sealed'), 'd'.repeat(64), 'a mac');
+    await staging.stored(chunk, encryptedChunk);
     expect((await look())?.progress).toEqual({ ...progress, chunks: { cut: 2, stored: 1 }, storedBytes: 6 });
     await drainWorker(worker, 0);
   });

@@ -21,11 +21,11 @@ import { ClusterBackupQueue, waitsForEarlierBackup } from './cluster-backup-queu
 /** The API's view of a backup job, or undefined if the job was removed in the meantime. */
 export async function describeJob(
   redis: RedisHandle,
-  found: FoundJob,
-  known?: JobState,
+  foundJob: FoundJob,
+  knownState?: JobState,
 ): Promise<JobView | undefined> {
-  const state = known ?? (await found.job.getState());
-  const job = await reloadIfFinished(state, found);
+  const state = knownState ?? (await foundJob.job.getState());
+  const job = await reloadIfFinished(state, foundJob);
   if (state === 'unknown' || job === undefined) return undefined;
   // The error of an earlier attempt is shown until the job completes, because it explains a delay.
   const error = state === 'completed' ? undefined : await readJobFailure(redis, job);
@@ -50,7 +50,7 @@ export async function describeJob(
     error,
     cancelRequested: !isFinished(state) && (await isCancelled(redis, backup)),
     requestedAt,
-    dueAt: state === 'delayed' && !isInLine ? await readDueTime(redis, found) : undefined,
+    dueAt: state === 'delayed' && !isInLine ? await readDueTime(redis, foundJob) : undefined,
     startedAt: job.data.startedAt ?? toIsoTime(job.processedOn),
     finishedAt: toIsoTime(job.finishedOn),
   };
@@ -70,14 +70,14 @@ async function readProgress(
   { data: { backup, attempt, step }, progress }: FoundJob['job'],
   state: JobState,
 ): Promise<JobView['progress']> {
-  const { data: reported } = backupProgressSchema.safeParse(progress);
-  if (reported === undefined || attempt === undefined || step !== 'commit' || isFinished(state))
-    return reported;
+  const { data: reportedProgress } = backupProgressSchema.safeParse(progress);
+  if (reportedProgress === undefined || attempt === undefined || step !== 'commit' || isFinished(state))
+    return reportedProgress;
   const { chunks, bytes } = await countStoredChunks(redis, { backup, attempt });
   return {
-    ...reported,
-    chunks: { ...reported.chunks, stored: Math.max(reported.chunks.stored, chunks) },
-    storedBytes: Math.max(reported.storedBytes, bytes),
+    ...reportedProgress,
+    chunks: { ...reportedProgress.chunks, stored: Math.max(reportedProgress.chunks.stored, chunks) },
+    storedBytes: Math.max(reportedProgress.storedBytes, bytes),
   };
 }
 
@@ -130,9 +130,9 @@ export interface FoundJob {
 export async function findJob(redis: RedisHandle, { backups }: Queues, id: string): Promise<FoundJob> {
   const state = await readRequestState(redis, id);
   const accepted = state?.state === 'accepted' ? state : undefined;
-  const named = accepted === undefined ? undefined : backups.get(accepted.store);
+  const acceptingQueue = accepted === undefined ? undefined : backups.get(accepted.store);
   // Request states expire before jobs do, so without one every queue is searched.
-  for (const queue of named === undefined ? backups.values() : [named]) {
+  for (const queue of acceptingQueue === undefined ? backups.values() : [acceptingQueue]) {
     const job = await queue.getJob(accepted?.backup ?? id);
     if (job !== undefined) return { job, queue };
   }
@@ -172,16 +172,16 @@ export async function verifyResultsAgainstIndex(
   const stores = new Set(missing.map(({ store }) => store));
   await Promise.all(Array.from(stores, (store) => indexRefresh.indexReportedSnapshots({ store })));
   return jobs.map((job) => {
-    const stored = findContradictingProof(storeIndex, job);
-    return stored === undefined ? job : { ...job, result: { ...job.result!, ...toProofFields(job, stored) } };
+    const storedProof = findContradictingProof(storeIndex, job);
+    return storedProof === undefined ? job : { ...job, result: { ...job.result!, ...toProofFields(job, storedProof) } };
   });
 }
 
 function toProofFields(
   { store }: JobView,
-  stored: 'missing' | Pick<Result, 'proof' | 'proofReason'>,
+  storedProof: 'missing' | Pick<Result, 'proof' | 'proofReason'>,
 ): Pick<Result, 'proof' | 'proofReason'> {
-  if (stored !== 'missing') return stored;
+  if (storedProof !== 'missing') return storedProof;
   return { proof: 'unproven', proofReason: `The store ${store} does not have the snapshot.` };
 }
 
@@ -193,9 +193,9 @@ function findContradictingProof(
   const state = storeIndex.get(store);
   if (result?.proof !== 'proven' || state?.scannedAt === undefined || state.error !== undefined)
     return undefined;
-  const held = findIndexedCluster(state.contents, cluster);
-  if (held === undefined || !includesSorted(held.ids, result.snapshot)) return 'missing';
+  const indexedCluster = findIndexedCluster(state.contents, cluster);
+  if (indexedCluster === undefined || !includesSorted(indexedCluster.ids, result.snapshot)) return 'missing';
   // For older snapshots the index holds only the id.
-  const { proof, proofReason } = held.newest.get(result.snapshot) ?? result;
+  const { proof, proofReason } = indexedCluster.newest.get(result.snapshot) ?? result;
   return proof === 'proven' ? undefined : { proof, proofReason };
 }

@@ -83,9 +83,9 @@ await describeWith(requireRedis(), 'a staged chunk', (program) => {
       ['main', main],
       ['other', other],
     ]);
-    const keeping = sweepStagingPeriodically({ log, redis }, staging, { backups });
+    const sweeper = sweepStagingPeriodically({ log, redis }, staging, { backups });
     while (lines.length < 2) await sleep(10);
-    await keeping.stop();
+    await sweeper.stop();
     expect((await staging.usage()).byBackup).toEqual(
       Object.fromEntries([elsewhere, ...underWay].map((id) => [id, 100])),
     );

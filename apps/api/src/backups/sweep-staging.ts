@@ -37,8 +37,8 @@ async function isUnfinishedInAnyQueue(
   { backups }: Pick<Queues, 'backups'>,
   backup: string,
 ): Promise<boolean> {
-  const found = await Promise.all(
+  const unfinishedFlags = await Promise.all(
     Array.from(backups.values(), async (queue) => isUnfinished(await queue.getJob(backup))),
   );
-  return found.includes(true);
+  return unfinishedFlags.includes(true);
 }

@@ -19,7 +19,7 @@ const MAX_REMEMBERED = 10_000;
  */
 @Injectable()
 export class ClusterAccessService {
-  #known: readonly RegisteredCluster[] = [];
+  #knownClusters: readonly RegisteredCluster[] = [];
   #wasRead = false;
   readonly #labels = new Map<string, Readonly<Record<string, string>>>();
   readonly #boot: Pick<Boot, 'registry'>;
@@ -39,7 +39,7 @@ export class ClusterAccessService {
     } catch (error) {
       if (toRedisError(error) === undefined || !this.#wasRead) throw error;
     }
-    return this.#known;
+    return this.#knownClusters;
   }
 
   /** The clusters that the caller may see, sorted by name. */
@@ -84,21 +84,21 @@ export class ClusterAccessService {
       return requireVisibleCluster(
         principal,
         name,
-        this.#known.find((cluster) => cluster.name === name),
+        this.#knownClusters.find((cluster) => cluster.name === name),
       );
     }
   }
 
   /** The last known list, without any I/O. */
   listLastKnown(): readonly RegisteredCluster[] {
-    return this.#known;
+    return this.#knownClusters;
   }
 
   /** Whether the caller may see data about this cluster. A removed cluster is judged by its last labels. */
   maySee(principal: Principal, cluster: string): boolean {
     if (principal.clusters === undefined) return true;
-    const its = this.#boot.registry.formerLabels(cluster) ?? this.#labels.get(cluster);
-    return its !== undefined && maySeeCluster(principal, its);
+    const labels = this.#boot.registry.formerLabels(cluster) ?? this.#labels.get(cluster);
+    return labels !== undefined && maySeeCluster(principal, labels);
   }
 
   /** Whether `maySee` knows the labels of a cluster of this name. */
@@ -123,7 +123,7 @@ export class ClusterAccessService {
   }
 
   #cacheClusters(clusters: readonly RegisteredCluster[]): void {
-    this.#known = clusters;
+    this.#knownClusters = clusters;
     this.#wasRead = true;
     for (const cluster of clusters) {
       // Reinserting moves the entry to the end, so the least recently seen clusters are evicted first.

@@ -108,24 +108,24 @@ export class ClusterViewService {
 
   async #readChangeLogStatus(
     { name, store, followSeconds }: RegisteredCluster,
-    late: boolean,
+    isLate: boolean,
     now: Date,
   ): Promise<ClusterView['status']['followed']> {
     if (followSeconds === undefined) return undefined;
-    const followed = (await this.runHistory.readCached(store))?.followed.get(name);
-    if (followed === undefined) return undefined;
-    const { revision, until } = followed;
-    return { revision, until, behindSeconds: ageSeconds(until, now), late };
+    const changeLogStatus = (await this.runHistory.readCached(store))?.followed.get(name);
+    if (changeLogStatus === undefined) return undefined;
+    const { revision, until } = changeLogStatus;
+    return { revision, until, behindSeconds: ageSeconds(until, now), late: isLate };
   }
 
   async #readMassDeletion(
     { name, store }: RegisteredCluster,
     now: Date,
   ): Promise<ClusterView['status']['massDeletion']> {
-    const recorded = (await this.runHistory.readCached(store))?.massDeletions.get(name);
-    if (recorded === undefined || +now - Date.parse(recorded.until) > MASS_DELETION_SHOWN_MS)
+    const recordedDeletion = (await this.runHistory.readCached(store))?.massDeletions.get(name);
+    if (recordedDeletion === undefined || +now - Date.parse(recordedDeletion.until) > MASS_DELETION_SHOWN_MS)
       return undefined;
-    const { cluster: _, earlier: _earlier, ...deletion } = recorded;
+    const { cluster: _, earlier: _earlier, ...deletion } = recordedDeletion;
     return deletion;
   }
 

@@ -54,11 +54,11 @@ export class ClustersService {
     caller: Principal,
     query: InputOf<typeof routes.listClusters>['query'],
   ): Promise<Page<ClusterView>> {
-    const wanted = parseLabelFilter(query.label);
+    const labelFilter = parseLabelFilter(query.label);
     const clusters = (await this.clusterAccess.listVisible(caller)).filter(
       ({ store, labels }) =>
         (query.store === undefined || store === query.store) &&
-        wanted.every(([name, value]) => Object.hasOwn(labels, name) && labels[name] === value),
+        labelFilter.every(([name, value]) => Object.hasOwn(labels, name) && labels[name] === value),
     );
     const page = paginate(clusters, ({ name }) => name, query);
     await this.indexRefresh.indexReportedSnapshots({ store: query.store });
@@ -236,10 +236,10 @@ export function withNameFromPath(
 
 function requireVisibleLabels({ clusters, ...principal }: Principal, { labels = {} }: ClusterRequest): void {
   if (maySeeCluster({ clusters, ...principal }, labels)) return;
-  const wanted = Object.entries(clusters ?? {}).map(([name, value]) => `${name}=${value}`);
+  const labelFilter = Object.entries(clusters ?? {}).map(([name, value]) => `${name}=${value}`);
   throw new ApiError(
     'auth.limited',
-    `Your key may register clusters with the labels ${wanted.join(', ')} only.`,
+    `Your key may register clusters with the labels ${labelFilter.join(', ')} only.`,
     {
       advice: 'Give the cluster these labels, or use an API key that has access to all clusters.',
     },
@@ -277,8 +277,8 @@ async function requireAccessToExistingBackups(
   cluster: string,
 ): Promise<void> {
   if (principal.clusters === undefined) return;
-  const [unseen] = await findUnscannedStores(storeIndex, () => true);
-  if (unseen !== undefined) throw unscannedStoreError(unseen);
+  const [unscannedStore] = await findUnscannedStores(storeIndex, () => true);
+  if (unscannedStore !== undefined) throw unscannedStoreError(unscannedStore);
   // A snapshot may have been written since the last scan.
   await waitForAllWithTimeout(
     storeIndex.all().map(({ name }) => storeIndex.scanCluster(name, cluster)),

@@ -106,11 +106,11 @@ function diagnoseMembers({ quorum, members }: ProbeView): Diagnosis | undefined 
       advice: 'Check that a majority of the members is running.',
     });
   }
-  const silent = members.find(({ learner, error }) => !learner && error !== undefined);
-  if (silent?.error === undefined) return undefined;
+  const silentMember = members.find(({ learner, error }) => !learner && error !== undefined);
+  if (silentMember?.error === undefined) return undefined;
   return toWarning({
-    code: silent.error.code,
-    message: `The member ${silent.name || silent.id} cannot take part in verifying backups: ${silent.error.message}`,
+    code: silentMember.error.code,
+    message: `The member ${silentMember.name || silentMember.id} cannot take part in verifying backups: ${silentMember.error.message}`,
     advice: 'Check that the member is running, and add an address that reaches it to the endpoints.',
   });
 }

@@ -43,11 +43,11 @@ export class ProbeService {
     body: InputOf<typeof routes.testConnection>['body'],
   ): Promise<ProbeView> {
     const { credentialsFrom, ...request } = body;
-    const saved =
+    const savedCluster =
       credentialsFrom === undefined
         ? undefined
         : await this.clusterAccess.requireFromStore(caller, credentialsFrom);
-    return probeAndDiagnose(await prepareUnsavedConnection(this.boot, caller, request, saved));
+    return probeAndDiagnose(await prepareUnsavedConnection(this.boot, caller, request, savedCluster));
   }
 }
 
@@ -69,7 +69,7 @@ export async function loadRegisteredConnection(
 /**
  * Validates an unsaved definition by the same rules as a save, including the rule for stored credentials.
  *
- * @param saved the cluster whose stored credentials fill in the omitted ones
+ * @param savedCluster the cluster whose stored credentials fill in the omitted ones
  * @returns a function that yields the connection settings
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
@@ -77,15 +77,15 @@ async function prepareUnsavedConnection(
   { config, registry }: Dependencies,
   { secretsFolder }: Principal,
   request: Partial<ClusterRequest> & Pick<ClusterRequest, 'endpoints'>,
-  saved: RegisteredCluster | undefined,
+  savedCluster: RegisteredCluster | undefined,
 ): Promise<() => Connection> {
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(
-      { name: saved?.name ?? 'unsaved', store: 'unsaved', ...request },
+      { name: savedCluster?.name ?? 'unsaved', store: 'unsaved', ...request },
       { secretsFolder },
     ),
     request.credentials,
-    saved && { definition: saved, decrypt: async () => (await registry.readSecrets(saved)).credentials },
+    savedCluster && { definition: savedCluster, decrypt: async () => (await registry.readSecrets(savedCluster)).credentials },
   );
   return () => resolveConnection({ ...definition, secretsFolder }, config.secrets.folder, { credentials });
 }

@@ -110,8 +110,8 @@ export const momentHeaders = {
 };
 
 /** A parameter that can be repeated. */
-export function queryList<Item extends z.ZodType<unknown, string>>(item: Item, most: number) {
-  return z.array(item).max(most);
+export function queryList<Item extends z.ZodType<unknown, string>>(item: Item, maxItems: number) {
+  return z.array(item).max(maxItems);
 }
 
 /** A label filter. A match needs all given labels. */
@@ -158,13 +158,13 @@ const NO_MORE = {} as const satisfies z.ZodRawShape;
 export function pageSchema<Item extends z.ZodType, More extends z.ZodRawShape = typeof NO_MORE>(
   id: string,
   item: Item,
-  more: More = NO_MORE as More,
+  extraFields: More = NO_MORE as More,
 ) {
   return z
     .object({
       items: z.array(item),
       next: z.string().optional().meta({ description: 'The cursor of the next page.' }),
-      ...more,
+      ...extraFields,
     })
     .meta({ id });
 }

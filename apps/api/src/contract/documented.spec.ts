@@ -61,8 +61,8 @@ describe('docs/reference/api.md', () => {
 
   it('states what each missing key disables', () => {
     const open = ROUTES.filter(({ role }) => role === 'public').map(({ path: address }) => address);
-    const [, said = ''] = /Without a key: (.*) and `\/docs`/.exec(document) ?? [];
-    expect([...said.matchAll(/`([^`]+)`/g)].map(([, address]) => address).sort()).toEqual(
+    const [, publicRoutes = ''] = /Without a key: (.*) and `\/docs`/.exec(document) ?? [];
+    expect([...publicRoutes.matchAll(/`([^`]+)`/g)].map(([, address]) => address).sort()).toEqual(
       [...new Set(open)].sort(),
     );
   });

@@ -23,7 +23,7 @@ export function openApiDocument(version: string): OpenApiDocument {
         description: [
           'Verified backups and point-in-time recovery for etcd. Every error is an RFC 9457 problem with a stable `code`. Lists are paginated: pass `limit`, and pass the `next` value of a page as `cursor` to get the following page.',
           'Strings can have these formats besides the standard ones:',
-          ...Object.entries(FORMATS).map(([format, meaning]) => `- \`${format}\`: ${meaning}.`),
+          ...Object.entries(FORMATS).map(([format, description]) => `- \`${format}\`: ${description}.`),
         ].join('\n\n'),
         license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       },
@@ -76,8 +76,8 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
 
 function describeRequiredRole({ role, unlimited }: Route): string | undefined {
   if (role === 'public') return undefined;
-  const least = role === 'viewer' ? 'Any API key is sufficient.' : `Needs the role \`${role}\`.`;
-  return unlimited === true ? `${least} Not for keys that are limited to some clusters.` : least;
+  const roleRequirement = role === 'viewer' ? 'Any API key is sufficient.' : `Needs the role \`${role}\`.`;
+  return unlimited === true ? `${roleRequirement} Not for keys that are limited to some clusters.` : roleRequirement;
 }
 
 function toResponses(route: Route): Record<string, ZodOpenApiResponseObject> {

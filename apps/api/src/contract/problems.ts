@@ -10,7 +10,7 @@ type LibraryErrorCode =
   StoreErrorCode | SnapshotOperationErrorCode | JobsErrorCode | PlatformErrorCode | StorageErrorCode;
 
 /** The HTTP status of each of the API's own errors. */
-const OWN = {
+const API_STATUSES = {
   'http.malformed': 400,
   'http.bad-parameter': 400,
   'http.bad-body': 422,
@@ -52,7 +52,7 @@ const OWN = {
 } as const satisfies Record<ApiErrorCode, number>;
 
 /** Library errors that a request can cause, or that are temporary. */
-const OTHERS = {
+const LIBRARY_STATUSES = {
   'auth.unauthenticated': 401,
   'auth.role-needed': 403,
   'auth.not-visible': 404,
@@ -116,11 +116,11 @@ const OTHERS = {
   'storage.unsupported': 503,
 } as const satisfies Partial<Record<LibraryErrorCode, number>> & Record<StoreOutageCode, 503>;
 
-export type ProblemStatus = (typeof OWN)[keyof typeof OWN] | (typeof OTHERS)[keyof typeof OTHERS];
-export type ProblemCode = keyof typeof OWN | keyof typeof OTHERS;
+export type ProblemStatus = (typeof API_STATUSES)[keyof typeof API_STATUSES] | (typeof LIBRARY_STATUSES)[keyof typeof LIBRARY_STATUSES];
+export type ProblemCode = keyof typeof API_STATUSES | keyof typeof LIBRARY_STATUSES;
 
 /** The HTTP status of every error code that a client can receive. */
-export const PROBLEMS: Readonly<Record<ProblemCode, ProblemStatus>> = { ...OWN, ...OTHERS };
+export const PROBLEMS: Readonly<Record<ProblemCode, ProblemStatus>> = { ...API_STATUSES, ...LIBRARY_STATUSES };
 
 /** The HTTP status for an error code, or 500 for an unexpected one. */
 export function httpStatusFor(code: string): ProblemStatus {

@@ -57,19 +57,19 @@ export class CopiesService {
   /**
    * Runs a failed or delayed copy now.
    *
-   * @param found the snapshot in any store; the source is a store that has it and replicates to `to`
+   * @param foundSnapshot the snapshot in any store; the source is a store that has it and replicates to `to`
    * @throws ApiError `copy.none`, `copy.not-waiting`
    */
-  async retry(found: FoundSnapshot, to: string): Promise<CopyView> {
+  async retry(foundSnapshot: FoundSnapshot, to: string): Promise<CopyView> {
     const queue = this.queues.copies.get(to);
     const source = Object.values(this.#boot.config.stores)
       .filter(({ replicateTo }) => replicateTo.includes(to))
-      .map(({ name }) => ({ ...found, store: name }))
+      .map(({ name }) => ({ ...foundSnapshot, store: name }))
       .find((view) => this.#findFolder(view) !== undefined);
-    if (queue === undefined || source === undefined) throw notReplicatedError(found, to);
+    if (queue === undefined || source === undefined) throw notReplicatedError(foundSnapshot, to);
     const before = await this.#readState(source, to);
     if (before.state === 'copied' || before.state === 'running')
-      throw copyAlreadyStartedError(found, to, before.state);
+      throw copyAlreadyStartedError(foundSnapshot, to, before.state);
     const folder = this.#findFolder(source)!;
     const { cluster, id: snapshot, store: from } = source;
     return this.redisMonitor.runIfAvailable(async () => {
@@ -110,8 +110,8 @@ export class CopiesService {
 
   /** The folder of a snapshot's cluster. It is the same in all stores that share the keys. */
   #findFolder({ id, store, cluster }: FoundSnapshot): string | undefined {
-    for (const [folder, held] of this.#storeIndex.get(store)?.contents ?? []) {
-      if (held.cluster === cluster && hasSnapshot(held, id)) return folder;
+    for (const [folder, indexedCluster] of this.#storeIndex.get(store)?.contents ?? []) {
+      if (indexedCluster.cluster === cluster && hasSnapshot(indexedCluster, id)) return folder;
     }
     return undefined;
   }

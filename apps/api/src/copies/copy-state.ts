@@ -24,9 +24,9 @@ export async function readCopyState(
   target: StoreState | undefined,
   snapshot: Pick<SourceSnapshot, 'folder' | 'snapshot'>,
 ): Promise<CopyState> {
-  const found = await jobWithState(queue, copyJobId(snapshot));
-  if (found === undefined) return { state: 'waiting' };
-  const { job, state } = found;
+  const foundJob = await jobWithState(queue, copyJobId(snapshot));
+  if (foundJob === undefined) return { state: 'waiting' };
+  const { job, state } = foundJob;
   const error = parseJobFailure(job);
   const failed = error === undefined ? {} : { error };
   switch (state) {

@@ -36,14 +36,14 @@ export function reconcileCopies(
   indexRefresh: Pick<IndexRefreshService, 'indexReportedSnapshots'>,
   isWorthCopying: IsWorthCopying,
   /** Receives the result of each comparison. */
-  looks: Map<string, StoreComparison>,
+  comparisons: Map<string, StoreComparison>,
 ): Background {
   const replications = listReplications(config);
   if (replications.length === 0) return { stop: () => Promise.resolve() };
-  const away = new Set<string>();
+  const unavailableStores = new Set<string>();
   const rounds = keepRunning({ name: 'copies', log, everyMs: config.api.storeScan }, async (signal) => {
     const isBack = listReplicationStores(replications).filter((store) =>
-      trackStoreBecameReachable(storeIndex, away, store),
+      trackStoreBecameReachable(storeIndex, unavailableStores, store),
     );
     for (const replication of replications) {
       signal.throwIfAborted();
@@ -62,7 +62,7 @@ export function reconcileCopies(
         isWorthCopying,
       );
       if (reconciled === undefined) continue;
-      looks.set(`${from}/${to}`, reconciled);
+      comparisons.set(`${from}/${to}`, reconciled);
       await emitLagState(redis, reconciled, lagAfter);
     }
   });
@@ -96,11 +96,11 @@ function listReplicationStores(
 
 function trackStoreBecameReachable(
   storeIndex: Pick<StoreIndexService, 'get'>,
-  away: Set<string>,
+  unavailableStores: Set<string>,
   store: string,
 ): boolean {
-  if (storeIndex.get(store)?.error === undefined) return away.delete(store);
-  away.add(store);
+  if (storeIndex.get(store)?.error === undefined) return unavailableStores.delete(store);
+  unavailableStores.add(store);
   return false;
 }
 
@@ -136,14 +136,14 @@ async function queueMissingCopies(
 ): Promise<StoreComparison | undefined> {
   const [source, target] = [storeIndex.get(replication.from), storeIndex.get(replication.to)];
   if (source?.scannedAt === undefined) return undefined;
-  const lacking = listMissingCopies(storeIndex, replication);
-  const unseen = await withoutForgotten(
+  const missingCopies = listMissingCopies(storeIndex, replication);
+  const copiesToMake = await withoutForgotten(
     redis,
     replication.to,
-    lacking.filter((snapshot) => isWorthCopying(replication, snapshot)),
+    missingCopies.filter((snapshot) => isWorthCopying(replication, snapshot)),
   );
   const isTargetKnown = target?.scannedAt !== undefined;
-  const states = await mapConcurrently(unseen, ASKED_AT_ONCE, async (snapshot) => {
+  const states = await mapConcurrently(copiesToMake, ASKED_AT_ONCE, async (snapshot) => {
     signal.throwIfAborted();
     // An unscanned target may already have the snapshot.
     if (isTargetKnown)
@@ -153,7 +153,7 @@ async function queueMissingCopies(
     return state;
   });
   // For an unscanned target, only snapshots with a job have a known state.
-  const copyStates = unseen.flatMap((snapshot, at) => {
+  const copyStates = copiesToMake.flatMap((snapshot, at) => {
     const { state, at: since } = states[at]!;
     return isTargetKnown || since !== undefined ? [{ snapshot, state }] : [];
   });
@@ -161,14 +161,14 @@ async function queueMissingCopies(
   const counts = Object.fromEntries(
     COPY_STATES.map((state) => [state, copyStates.filter((each) => each.state === state).length]),
   ) as Record<CopyState['state'], number>;
-  counts.copied += countSnapshots(source.contents) - lacking.length;
-  counts.skipped += lacking.length - unseen.length;
+  counts.copied += countSnapshots(source.contents) - missingCopies.length;
+  counts.skipped += missingCopies.length - copiesToMake.length;
   const missing = copyStates.flatMap(({ snapshot, state }) => (state === 'copied' ? [] : [snapshot]));
-  const late = missing.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
-  const failed = unseen.flatMap(({ cluster }, at) =>
+  const lateCopies = missing.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
+  const failed = copiesToMake.flatMap(({ cluster }, at) =>
     states[at]!.state === 'failed' ? [{ cluster, error: states[at]!.error }] : [],
   );
-  return { ...replication, states: counts, oldest: missing.at(-1), late, failed };
+  return { ...replication, states: counts, oldest: missing.at(-1), late: lateCopies, failed };
 }
 
 function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: SourceSnapshot): CopyJob {

@@ -59,7 +59,7 @@ export function holdsOriginal(
     store !== other &&
     names
       .map((name) => listReplicationTargets(config, name))
-      .some((all) => all.includes(store) && all.includes(other))
+      .some((targets) => targets.includes(store) && targets.includes(other))
   );
 }
 
@@ -68,8 +68,8 @@ export function isInStore(
   state: StoreState | undefined,
   { folder, snapshot }: Pick<SourceSnapshot, 'folder' | 'snapshot'>,
 ): boolean {
-  const held = state?.contents.get(folder);
-  return held !== undefined && hasSnapshot(held, snapshot);
+  const indexedCluster = state?.contents.get(folder);
+  return indexedCluster !== undefined && hasSnapshot(indexedCluster, snapshot);
 }
 
 /** The snapshots of `from` that the last scan did not find in `to`, newest first. */
@@ -79,11 +79,11 @@ export function listMissingCopies(
 ): SourceSnapshot[] {
   const targetContents = storeIndex.get(to)?.contents;
   return [...(storeIndex.get(from)?.contents ?? [])]
-    .flatMap(([folder, held]) => {
-      const without = new Set([...(targetContents?.get(folder)?.ids ?? []), ...unreadableIds(held)]);
-      return held.ids
+    .flatMap(([folder, indexedCluster]) => {
+      const without = new Set([...(targetContents?.get(folder)?.ids ?? []), ...unreadableIds(indexedCluster)]);
+      return indexedCluster.ids
         .filter((id) => !without.has(id))
-        .map((id) => ({ folder, cluster: held.cluster, snapshot: id, time: timeOfId(id) }));
+        .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: timeOfId(id) }));
     })
     .sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));
 }

@@ -18,7 +18,7 @@ export type IsWorthCopying = (
   snapshot: Pick<SourceSnapshot, 'folder' | 'snapshot'>,
 ) => boolean;
 
-interface Chosen {
+interface RetainedIds {
   readonly inTarget: readonly string[] | undefined;
   readonly rules: RetentionRules;
   readonly kept: ReadonlySet<string>;
@@ -30,25 +30,25 @@ export function createWorthCopyingCheck(
   storeIndex: Pick<StoreIndexService, 'get'>,
 ): IsWorthCopying {
   // The array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key.
-  const chosen = new WeakMap<readonly string[], Map<string, Chosen>>();
+  const retainedIdsCache = new WeakMap<readonly string[], Map<string, RetainedIds>>();
   return ({ from, to }, { folder, snapshot }) => {
-    const held = storeIndex.get(from)?.contents.get(folder);
-    if (held === undefined) return true;
+    const indexedCluster = storeIndex.get(from)?.contents.get(folder);
+    if (indexedCluster === undefined) return true;
     const rules = selectRetentionRules(
       config,
       to,
-      clusterAccess.listLastKnown().find(({ name }) => name === held.cluster),
+      clusterAccess.listLastKnown().find(({ name }) => name === indexedCluster.cluster),
     );
     if (rules === undefined) return true;
     const target = storeIndex.get(to)?.contents.get(folder);
-    const before = chosen.get(held.ids)?.get(to);
+    const before = retainedIdsCache.get(indexedCluster.ids)?.get(to);
     if (before !== undefined && before.inTarget === target?.ids && before.rules === rules) {
       return before.kept.has(snapshot);
     }
-    const kept = chooseRetainedIds(held, target, rules);
-    const ofTargets = chosen.get(held.ids) ?? new Map<string, Chosen>();
-    chosen.set(held.ids, ofTargets.set(to, { inTarget: target?.ids, rules, kept }));
-    return kept.has(snapshot);
+    const retainedIds = chooseRetainedIds(indexedCluster, target, rules);
+    const ofTargets = retainedIdsCache.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
+    retainedIdsCache.set(indexedCluster.ids, ofTargets.set(to, { inTarget: target?.ids, rules, kept: retainedIds }));
+    return retainedIds.has(snapshot);
   };
 }
 
@@ -65,8 +65,8 @@ function chooseRetainedIds(
     const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
     return { id, time, arrived: time, worth: rankCompleteSnapshot({ proof, insteadOf }) };
   });
-  const always = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter((id) => id !== undefined);
-  return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...always]);
+  const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter((id) => id !== undefined);
+  return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...alwaysKeptIds]);
 }
 
 /** Drops the snapshots that the target's retention has already removed. */
@@ -75,11 +75,11 @@ export async function withoutForgotten(
   to: string,
   snapshots: readonly SourceSnapshot[],
 ): Promise<SourceSnapshot[]> {
-  const left: SourceSnapshot[] = [];
-  for (const [folder, its] of Map.groupBy(snapshots, (each) => each.folder)) {
-    const ids = its.map(({ snapshot }) => snapshot);
+  const remainingSnapshots: SourceSnapshot[] = [];
+  for (const [folder, folderSnapshots] of Map.groupBy(snapshots, (each) => each.folder)) {
+    const ids = folderSnapshots.map(({ snapshot }) => snapshot);
     const forgotten = await findForgottenSnapshots(redis, to, folder, ids);
-    left.push(...its.filter(({ snapshot }) => !forgotten.has(snapshot)));
+    remainingSnapshots.push(...folderSnapshots.filter(({ snapshot }) => !forgotten.has(snapshot)));
   }
-  return left.sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));
+  return remainingSnapshots.sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));
 }

@@ -61,7 +61,7 @@ export function openEventFeed(
   async function* iterateItems(): AsyncGenerator<FeedItem, void, undefined> {
     // Subscribe before the replay, so that events that arrive during it are buffered.
     const stopListening = hub.listen(
-      (streamed) => live.add(streamed),
+      (streamedEvent) => live.add(streamedEvent),
       (gap) => live.addGap(gap),
     );
     const stop = (): void => live.end();
@@ -115,27 +115,27 @@ async function* replayStoredEvents(
   end: string,
   signal: AbortSignal,
 ): AsyncGenerator<PastItem, void, undefined> {
-  const done = new AbortController();
+  const feedEnd = new AbortController();
   const gaps: EventGap[] = [];
   if (compareStreamIds(end, after) === 0) return;
   const events = readEvents(redis, {
     from: after,
-    signal: AbortSignal.any([signal, done.signal]),
+    signal: AbortSignal.any([signal, feedEnd.signal]),
     onGap: (gap) => gaps.push(gap),
   });
-  for await (const streamed of events) {
+  for await (const streamedEvent of events) {
     for (const gap of gaps.splice(0)) yield { is: 'gap', gap };
-    yield { is: 'event', streamed };
-    if (compareStreamIds(streamed.id, end) >= 0) return;
+    yield { is: 'event', streamed: streamedEvent };
+    if (compareStreamIds(streamedEvent.id, end) >= 0) return;
   }
 }
 
 class LiveEvents {
   readonly #isWanted: FeedOptions['isWanted'];
   readonly #onTooSlow: () => void;
-  readonly #waiting: { readonly item: PastItem; readonly isWanted: true | Promise<boolean> }[] = [];
+  readonly #pendingItems: { readonly item: PastItem; readonly isWanted: true | Promise<boolean> }[] = [];
   #wake: () => void = () => undefined;
-  #ended = false;
+  #hasEnded = false;
   /** True while the reader has consumed everything and waits for the next event. */
   #rests = false;
   #last: string | undefined;
@@ -147,15 +147,15 @@ class LiveEvents {
     this.#onTooSlow = onTooSlow;
   }
 
-  add(streamed: StreamedEvent): void {
-    const isWanted = !this.#ended && this.#isWanted(streamed.event);
-    this.#last = streamed.id;
+  add(streamedEvent: StreamedEvent): void {
+    const isWanted = !this.#hasEnded && this.#isWanted(streamedEvent.event);
+    this.#last = streamedEvent.id;
     if (isWanted === false) {
-      if (this.#rests && this.#waiting.length === 0) this.seen = streamed.id;
+      if (this.#rests && this.#pendingItems.length === 0) this.seen = streamedEvent.id;
       return;
     }
-    if (this.#waiting.length < MAX_BUFFERED_EVENTS) {
-      this.#waiting.push({ item: { is: 'event', streamed }, isWanted });
+    if (this.#pendingItems.length < MAX_BUFFERED_EVENTS) {
+      this.#pendingItems.push({ item: { is: 'event', streamed: streamedEvent }, isWanted });
       this.#wake();
       return;
     }
@@ -164,20 +164,20 @@ class LiveEvents {
   }
 
   addGap(gap: EventGap): void {
-    if (this.#ended) return;
-    this.#waiting.push({ item: { is: 'gap', gap }, isWanted: true });
+    if (this.#hasEnded) return;
+    this.#pendingItems.push({ item: { is: 'gap', gap }, isWanted: true });
     this.#wake();
   }
 
   end(): void {
-    this.#ended = true;
-    this.#waiting.length = 0;
+    this.#hasEnded = true;
+    this.#pendingItems.length = 0;
     this.#wake();
   }
 
   async *events(): AsyncGenerator<PastItem, void, undefined> {
-    while (!this.#ended) {
-      for (const { item, isWanted } of this.#waiting.splice(0)) {
+    while (!this.#hasEnded) {
+      for (const { item, isWanted } of this.#pendingItems.splice(0)) {
         if (await isWanted) yield item;
         if (item.is === 'event') this.seen = item.streamed.id;
       }
@@ -190,6 +190,6 @@ class LiveEvents {
   }
 
   #isIdle(): boolean {
-    return !this.#ended && this.#waiting.length === 0;
+    return !this.#hasEnded && this.#pendingItems.length === 0;
   }
 }

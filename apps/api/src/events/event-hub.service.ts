@@ -3,7 +3,7 @@ import { BOOT, type Background, type Boot, keepRunning } from '@etcd-kloset/plat
 import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 
-type Listener = (streamed: StreamedEvent) => void;
+type Listener = (streamedEvent: StreamedEvent) => void;
 
 type GapListener = (gap: EventGap) => void;
 
@@ -13,17 +13,17 @@ export class EventHubService implements OnApplicationShutdown {
   /** Resolves once the start position is known. No event that is emitted afterwards is missed. */
   readonly begun: Promise<unknown>;
   readonly #listeners = new Map<Listener, GapListener | undefined>();
-  readonly #reading: Background;
+  readonly #reader: Background;
 
   constructor(@Inject(BOOT) { redis, log }: Pick<Boot, 'redis' | 'log'>) {
-    const begun = Promise.withResolvers<undefined>();
-    this.begun = begun.promise;
+    const readerStart = Promise.withResolvers<undefined>();
+    this.begun = readerStart.promise;
     // After a failure, reading resumes at this id.
     let from: string | undefined;
     // These commands wait while Redis is unavailable.
-    this.#reading = keepRunning({ name: 'events', log, everyMs: 1000 }, async (signal) => {
+    this.#reader = keepRunning({ name: 'events', log, everyMs: 1000 }, async (signal) => {
       from ??= await unlessAborted(lastEventId(redis), signal);
-      begun.resolve(undefined);
+      readerStart.resolve(undefined);
       const events = readEvents(redis, {
         from,
         signal,
@@ -33,9 +33,9 @@ export class EventHubService implements OnApplicationShutdown {
         },
         onUnreadable: ({ id, type, error }) => log.warn('An event cannot be read.', { id, type, error }),
       });
-      for await (const streamed of events) {
-        from = streamed.id;
-        for (const listener of this.#listeners.keys()) listener(streamed);
+      for await (const streamedEvent of events) {
+        from = streamedEvent.id;
+        for (const listener of this.#listeners.keys()) listener(streamedEvent);
       }
     });
   }
@@ -47,6 +47,6 @@ export class EventHubService implements OnApplicationShutdown {
   }
 
   onApplicationShutdown(): Promise<void> {
-    return this.#reading.stop();
+    return this.#reader.stop();
   }
 }

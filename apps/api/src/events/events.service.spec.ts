@@ -17,14 +17,14 @@ it('events that name etcd keys go only to administrators', async () => {
     keys: ['/registry/secrets/shop/db'],
     masked: true,
   });
-  const isTold = async (role: Role): Promise<boolean> =>
+  const isDelivered = async (role: Role): Promise<boolean> =>
     createEventFilter(
       {} as unknown as ClusterAccessService,
       { name: 'x', role, clusters: undefined },
       {},
     )(read);
   const roles: readonly Role[] = ['viewer', 'reader', 'operator', 'admin'];
-  expect(await Promise.all(roles.map(isTold))).toEqual([false, false, false, true]);
+  expect(await Promise.all(roles.map(isDelivered))).toEqual([false, false, false, true]);
 });
 
 it('an idle stream periodically sends its position', async () => {

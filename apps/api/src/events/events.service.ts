@@ -36,10 +36,10 @@ export class EventsService {
   ): Promise<void> {
     // The filter needs the labels of all clusters before the first event.
     await this.redisMonitor.runIfAvailable(() => this.clusterAccess.listAll());
-    const free = this.#readers.take(tooManyStreamsError);
-    const gone = abortOnClose(response);
-    const revoked = watchForRevocation(caller, () => this.auth.identifyCaller(request), gone);
-    const signal = AbortSignal.any([gone, this.boot.stop.asked, revoked]);
+    const releaseSlot = this.#readers.take(tooManyStreamsError);
+    const disconnection = abortOnClose(response);
+    const revoked = watchForRevocation(caller, () => this.auth.identifyCaller(request), disconnection);
+    const signal = AbortSignal.any([disconnection, this.boot.stop.asked, revoked]);
     try {
       response.status(200).set({
         'Content-Type': 'text/event-stream; charset=utf-8',
@@ -59,7 +59,7 @@ export class EventsService {
       const feed = openEventFeed(this.boot.redis, this.eventHub, { after, signal, isWanted, onTooSlow });
       await sendEvents(response, feed, (item) => this.fileNames.hideFrom(caller, item));
     } finally {
-      free();
+      releaseSlot();
     }
   }
 }
@@ -78,7 +78,7 @@ const ACCESS_CHECK_MS = 15_000;
 export function watchForRevocation(
   caller: Principal,
   identifyAgain: () => Promise<{ readonly principal: Principal } | undefined>,
-  gone: AbortSignal,
+  disconnection: AbortSignal,
 ): AbortSignal {
   const revoked = new AbortController();
   const timer = setInterval(() => {
@@ -87,7 +87,7 @@ export function watchForRevocation(
       () => revoked.abort(),
     );
   }, ACCESS_CHECK_MS);
-  gone.addEventListener('abort', () => clearInterval(timer));
+  disconnection.addEventListener('abort', () => clearInterval(timer));
   return revoked.signal;
 }
 
@@ -113,29 +113,29 @@ export function createEventFilter(
 ): EventFilter {
   const learning = new Map<string, Promise<void>>();
 
-  function refreshClusterLabels(about: string): void {
+  function refreshClusterLabels(clusterName: string): void {
     // If the lookup fails, the last known labels apply.
-    const begun = clusterAccess
-      .refreshLabels(about)
+    const refresh = clusterAccess
+      .refreshLabels(clusterName)
       .catch(() => undefined)
       .finally(() => {
-        if (learning.get(about) === begun) learning.delete(about);
+        if (learning.get(clusterName) === refresh) learning.delete(clusterName);
       });
-    learning.set(about, begun);
+    learning.set(clusterName, refresh);
   }
 
-  return ({ type: its, data }) => {
-    const about = 'cluster' in data ? data.cluster : undefined;
-    if (type !== undefined && !type.includes(its)) return false;
-    if (cluster !== undefined && about !== cluster) return false;
-    if (its === FOR_ADMINISTRATORS && !hasRole(principal, 'admin')) return false;
-    if (about === undefined || principal.clusters === undefined) return principal.clusters === undefined;
-    if (CHANGES.includes(its) || !clusterAccess.knowsLabels(about)) refreshClusterLabels(about);
+  return ({ type: eventType, data }) => {
+    const clusterName = 'cluster' in data ? data.cluster : undefined;
+    if (type !== undefined && !type.includes(eventType)) return false;
+    if (cluster !== undefined && clusterName !== cluster) return false;
+    if (eventType === FOR_ADMINISTRATORS && !hasRole(principal, 'admin')) return false;
+    if (clusterName === undefined || principal.clusters === undefined) return principal.clusters === undefined;
+    if (CHANGES.includes(eventType) || !clusterAccess.knowsLabels(clusterName)) refreshClusterLabels(clusterName);
     // Events that follow a change also wait for the new labels.
-    const pendingLookup = learning.get(about);
+    const pendingLookup = learning.get(clusterName);
     return pendingLookup === undefined
-      ? clusterAccess.maySee(principal, about)
-      : pendingLookup.then(() => clusterAccess.maySee(principal, about));
+      ? clusterAccess.maySee(principal, clusterName)
+      : pendingLookup.then(() => clusterAccess.maySee(principal, clusterName));
   };
 }
 

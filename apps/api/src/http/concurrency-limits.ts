@@ -4,17 +4,17 @@ import { ApiError } from '../api-error.ts';
 /** A concurrency limit that rejects instead of waiting. */
 export interface RejectingLimiter {
   /**
-   * Takes a slot. @returns a function that releases it. @throws the result of `full` if all slots are taken
+   * Takes a slot. @returns a function that releases it. @throws the result of `createFullError` if all slots are taken
    */
-  take(full: () => ApiError): () => void;
+  take(createFullError: () => ApiError): () => void;
 }
 
-export function createRejectingLimiter(most: number): RejectingLimiter {
-  const places = new Semaphore(most);
+export function createRejectingLimiter(maxSlots: number): RejectingLimiter {
+  const places = new Semaphore(maxSlots);
   return {
-    take(full) {
+    take(createFullError) {
       const release = places.tryAcquire();
-      if (release === undefined) throw full();
+      if (release === undefined) throw createFullError();
       return release;
     },
   };
@@ -32,24 +32,24 @@ export interface SlotPool {
   /**
    * Waits a few seconds for a slot, first come first served.
    *
-   * @param gone cancels the wait
-   * @throws the result of `full` after the timeout; the signal's reason
+   * @param disconnection cancels the wait
+   * @throws the result of `createFullError` after the timeout; the signal's reason
    */
-  take(full: () => ApiError, gone?: AbortSignal): Promise<Slot>;
+  take(createFullError: () => ApiError, disconnection?: AbortSignal): Promise<Slot>;
 }
 
 /** Shorter than the time that clients and proxies wait for a response to start. */
 const TIMEOUT_MS = 10_000;
 
-export function createSlotPool(most: number, timeoutMs = TIMEOUT_MS): SlotPool {
-  const places = new Semaphore(most);
-  const held = new Set<AbortController>();
+export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPool {
+  const places = new Semaphore(maxSlots);
+  const holders = new Set<AbortController>();
 
-  async function waitForSlot(full: () => ApiError, gone: AbortSignal | undefined): Promise<Release> {
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(full()), timeoutMs);
-    const acquiring = places.acquire({ signal: AbortSignal.any(gone ? [gone, late.signal] : [late.signal]) });
-    for (const holder of held) holder.abort();
+  async function waitForSlot(createFullError: () => ApiError, disconnection: AbortSignal | undefined): Promise<Release> {
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(createFullError()), timeoutMs);
+    const acquiring = places.acquire({ signal: AbortSignal.any(disconnection ? [disconnection, timeout.signal] : [timeout.signal]) });
+    for (const holder of holders) holder.abort();
     try {
       return await acquiring;
     } finally {
@@ -58,16 +58,16 @@ export function createSlotPool(most: number, timeoutMs = TIMEOUT_MS): SlotPool {
   }
 
   return {
-    async take(full, gone) {
-      gone?.throwIfAborted();
-      const release = places.tryAcquire() ?? (await waitForSlot(full, gone));
-      const wanted = new AbortController();
-      held.add(wanted);
-      if (places.waitingCount > 0) wanted.abort();
+    async take(createFullError, disconnection) {
+      disconnection?.throwIfAborted();
+      const release = places.tryAcquire() ?? (await waitForSlot(createFullError, disconnection));
+      const releaseRequest = new AbortController();
+      holders.add(releaseRequest);
+      if (places.waitingCount > 0) releaseRequest.abort();
       return {
-        wanted: wanted.signal,
+        wanted: releaseRequest.signal,
         free: () => {
-          held.delete(wanted);
+          holders.delete(releaseRequest);
           release();
         },
       };
@@ -81,9 +81,9 @@ export interface DiskBudget {
   reserve(bytes: number): (() => void) | undefined;
 }
 
-export function createDiskBudget(most: number): DiskBudget {
-  const room = new Semaphore(most);
-  return { reserve: (bytes) => room.tryAcquire(bytes) };
+export function createDiskBudget(maxBytes: number): DiskBudget {
+  const budget = new Semaphore(maxBytes);
+  return { reserve: (bytes) => budget.tryAcquire(bytes) };
 }
 
 /** The error for a request that exceeds a limit on reading snapshots. */

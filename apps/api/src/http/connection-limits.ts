@@ -34,7 +34,7 @@ export function applyConnectionLimits(server: Server, stop: Pick<Stop, 'asked' |
  * Closes each connection as soon as it is idle during shutdown. Unlike `closeIdleConnections`, this includes
  * connections that never sent a request.
  */
-function closeIdleConnectionsOnStop(server: Server, asked: AbortSignal): void {
+function closeIdleConnectionsOnStop(server: Server, stopRequest: AbortSignal): void {
   const answering = new Map<Socket, number>();
   server.on('connection', (socket) => {
     answering.set(socket, 0);
@@ -43,12 +43,12 @@ function closeIdleConnectionsOnStop(server: Server, asked: AbortSignal): void {
   server.on('request', ({ socket }, response: ServerResponse) => {
     answering.set(socket, (answering.get(socket) ?? 0) + 1);
     response.once('close', () => {
-      const left = (answering.get(socket) ?? 1) - 1;
-      if (answering.has(socket)) answering.set(socket, left);
-      if (asked.aborted && left === 0) socket.end();
+      const openRequests = (answering.get(socket) ?? 1) - 1;
+      if (answering.has(socket)) answering.set(socket, openRequests);
+      if (stopRequest.aborted && openRequests === 0) socket.end();
     });
   });
-  asked.addEventListener('abort', () => {
+  stopRequest.addEventListener('abort', () => {
     for (const [socket, count] of answering) if (count === 0) socket.end();
   });
 }

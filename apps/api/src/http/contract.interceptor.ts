@@ -77,10 +77,10 @@ const NO_QUERY = z.strictObject({});
 /** List parameters are given by repetition. Repeating any other parameter is an error. */
 function parseQuery(request: Request, schema: z.ZodObject, issues: ValidationIssue[]): unknown {
   const at = request.originalUrl.indexOf('?');
-  const given = new URLSearchParams(at < 0 ? '' : request.originalUrl.slice(at + 1));
+  const searchParams = new URLSearchParams(at < 0 ? '' : request.originalUrl.slice(at + 1));
   return Object.fromEntries(
-    [...new Set(given.keys())].map((name) => {
-      const values = given.getAll(name);
+    [...new Set(searchParams.keys())].map((name) => {
+      const values = searchParams.getAll(name);
       if (isArraySchema(schema.shape[name])) return [name, values];
       if (values.length > 1) issues.push({ at: `query.${name}`, message: 'is given more than once' });
       return [name, values[0]];
@@ -126,9 +126,9 @@ function toValidationIssues(where: string, error: z.ZodError): ValidationIssue[]
   }));
 }
 
-function summarizeIssues(what: string, [first, ...others]: readonly ValidationIssue[]): string {
-  if (first === undefined) return `${what}.`;
-  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+function summarizeIssues(subject: string, [first, ...otherIssues]: readonly ValidationIssue[]): string {
+  if (first === undefined) return `${subject}.`;
+  const remainderText = otherIssues.length === 0 ? '' : ` (and ${otherIssues.length} more)`;
   // Some messages already end with a full stop.
-  return `${what}: ${first.at}: ${first.message.replace(/\.$/, '')}${more}.`;
+  return `${subject}: ${first.at}: ${first.message.replace(/\.$/, '')}${remainderText}.`;
 }

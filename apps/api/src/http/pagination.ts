@@ -37,8 +37,8 @@ export function paginate<Item>(
 /** Compares as the cursors do: by UTF-16 code units, not by language. */
 export function compareByKey<Item>(keyOf: (item: Item) => string): (a: Item, b: Item) => number {
   return (a, b) => {
-    const [one, other] = [keyOf(a), keyOf(b)];
-    return one < other ? -1 : one > other ? 1 : 0;
+    const [keyA, keyB] = [keyOf(a), keyOf(b)];
+    return keyA < keyB ? -1 : keyA > keyB ? 1 : 0;
   };
 }
 

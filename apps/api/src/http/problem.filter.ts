@@ -50,7 +50,7 @@ export function sendProblem(
   // Headers that the route has already set take precedence.
   for (const [name, value] of Object.entries(headers))
     if (!response.hasHeader(name)) response.set(name, value);
-  const shown = fileNames.hideFrom(principal, problem);
+  const shownProblem = fileNames.hideFrom(principal, problem);
   // A browser that navigated here gets an HTML page.
   const isForPerson = request.accepts(['json', 'html']) === 'html';
   if (isForPerson) response.set('Content-Security-Policy', PAGE_POLICY);
@@ -61,8 +61,8 @@ export function sendProblem(
       request.method === 'HEAD'
         ? undefined
         : isForPerson
-          ? renderErrorPage(shown, request.originalUrl)
-          : JSON.stringify(shown),
+          ? renderErrorPage(shownProblem, request.originalUrl)
+          : JSON.stringify(shownProblem),
     );
 }
 
@@ -178,11 +178,11 @@ function listValidationErrors(error: KlosetError): { readonly errors?: Validatio
 }
 
 function problemHeaders(error: KlosetError, status: ProblemStatus): Record<string, string> {
-  const own = error instanceof ApiError ? error : undefined;
+  const apiError = error instanceof ApiError ? error : undefined;
   if (status === 401) return { 'WWW-Authenticate': 'Bearer realm="etcd-kloset"' };
-  if (status === 405) return { Allow: own?.allow.join(', ') ?? '' };
+  if (status === 405) return { Allow: apiError?.allow.join(', ') ?? '' };
   if (status === 429 || status === 503) {
-    return { 'Retry-After': String(own?.retryAfterSeconds ?? RETRY_AFTER_SECONDS) };
+    return { 'Retry-After': String(apiError?.retryAfterSeconds ?? RETRY_AFTER_SECONDS) };
   }
   return {};
 }

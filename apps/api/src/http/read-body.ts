@@ -53,13 +53,13 @@ async function readBodyWithTimeout(request: Request, { bytes, ms }: BodyLimits):
   );
 }
 
-async function readBytesUpTo(request: Request, most: number): Promise<Buffer> {
+async function readBytesUpTo(request: Request, maxBytes: number): Promise<Buffer> {
   const parts: Buffer[] = [];
   let size = 0;
   // Keep the socket open after an early exit, so that the error response can be sent.
   for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     size += part.length;
-    if (size > most) throw bodyTooLargeError(most);
+    if (size > maxBytes) throw bodyTooLargeError(maxBytes);
     parts.push(part);
   }
   return Buffer.concat(parts);
@@ -97,8 +97,8 @@ function wrongContentTypeError(message: string): ApiError {
   return new ApiError('http.wrong-type', message, { advice: 'Send Content-Type: application/json.' });
 }
 
-function bodyTooLargeError(most: number): ApiError {
-  return new ApiError('http.too-large', `The body is larger than ${most} bytes.`, {
+function bodyTooLargeError(maxBytes: number): ApiError {
+  return new ApiError('http.too-large', `The body is larger than ${maxBytes} bytes.`, {
     advice: 'Send a smaller body, or raise api.bodyLimit in the configuration.',
   });
 }
@@ -106,7 +106,7 @@ function bodyTooLargeError(most: number): ApiError {
 /** The nesting depth of a JSON text. For invalid JSON it is an upper bound. */
 export function jsonDepth(text: string): number {
   let depth = 0;
-  let most = 0;
+  let maxDepth = 0;
   let inString = false;
   for (let at = 0; at < text.length; at++) {
     const char = text[at];
@@ -114,10 +114,10 @@ export function jsonDepth(text: string): number {
       if (char === '\\') at++;
       else if (char === '"') inString = false;
     } else if (char === '"') inString = true;
-    else if (char === '{' || char === '[') most = Math.max(most, ++depth);
+    else if (char === '{' || char === '[') maxDepth = Math.max(maxDepth, ++depth);
     else if (char === '}' || char === ']') depth--;
   }
-  return most;
+  return maxDepth;
 }
 
 /**

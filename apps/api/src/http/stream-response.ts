@@ -7,9 +7,9 @@ const PIECE_BYTES = 64 * 1024;
 
 /** A signal that is aborted when the response closes, for example because the client disconnected. */
 export function abortOnClose(response: Writable): AbortSignal {
-  const gone = new AbortController();
-  response.once('close', () => gone.abort());
-  return gone.signal;
+  const disconnection = new AbortController();
+  response.once('close', () => disconnection.abort());
+  return disconnection.signal;
 }
 
 interface SendOptions {

@@ -40,16 +40,16 @@ export function decodeValue(
   const bytes = tryDecrypt(opener, entry, value);
   if (bytes instanceof KubernetesError)
     return { bytes: value, object: undefined, isSecret: true, remark: bytes.message };
-  const common = { bytes, isSecret: mayBeSecret(entry, bytes, prefixes) };
+  const sharedFields = { bytes, isSecret: mayBeSecret(entry, bytes, prefixes) };
   const object = decodeObject(bytes);
-  if (object !== undefined) return { ...common, object, remark: undefined };
+  if (object !== undefined) return { ...sharedFields, object, remark: undefined };
   const type = readObjectType(bytes);
   const isNamed = typeof type === 'object';
   const remark = isNamed
     ? `It is a ${type.kind} of ${type.apiVersion}, which cannot be decoded.`
     : 'The key is under the Kubernetes prefix, but its value is not a Kubernetes object.';
   const includesSorted = parseObjectKey(entry.latin1, prefixes) !== undefined;
-  return { ...common, object, remark: isNamed || includesSorted ? remark : undefined };
+  return { ...sharedFields, object, remark: isNamed || includesSorted ? remark : undefined };
 }
 
 /**
@@ -104,13 +104,13 @@ export function valueDocument(
   { as, showSecrets }: ShowOptions,
 ): JsonObject {
   const isHidden = hasSecrets && !showSecrets;
-  const common = { masked: isHidden, ...(remark !== undefined && { remark }) };
+  const sharedFields = { masked: isHidden, ...(remark !== undefined && { remark }) };
   if (object === undefined || as === 'value')
-    return isHidden ? common : { ...common, ...toTextOrBase64Field('value', bytes) };
-  const shown = isHidden ? maskSecrets(object.object) : object.object;
+    return isHidden ? sharedFields : { ...sharedFields, ...toTextOrBase64Field('value', bytes) };
+  const shownObject = isHidden ? maskSecrets(object.object) : object.object;
   return {
-    ...common,
-    ...(as === 'yaml' ? { yaml: toYaml(withoutManagedFields(shown)) } : { object: shown }),
+    ...sharedFields,
+    ...(as === 'yaml' ? { yaml: toYaml(withoutManagedFields(shownObject)) } : { object: shownObject }),
     ...(object.unknownFields.length > 0 && { unknownFields: object.unknownFields }),
   };
 }

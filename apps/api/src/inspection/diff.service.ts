@@ -68,7 +68,7 @@ export class DiffService {
     const { before, beforeRevision, beforeTime, ...now } = query;
     const isTimed = beforeTime !== undefined;
     const { cluster, store } = isTimed ? await this.finder.find(caller, snapshot, query) : query;
-    const then = {
+    const oldQuery = {
       // Another snapshot may be of another cluster.
       ...(before === undefined && { cluster, store }),
       snapshot: before ?? (isTimed ? LATEST : snapshot),
@@ -76,45 +76,45 @@ export class DiffService {
       time: beforeTime,
     };
     const isNamed = before !== undefined || beforeRevision !== undefined || isTimed;
-    const old = isNamed ? await this.restorePoints.resolve(caller, then, response) : undefined;
-    const which = await this.restorePoints.resolve(caller, { ...now, snapshot }, response);
-    await this.#send(caller, { ...which, before: old }, response);
+    const oldPoint = isNamed ? await this.restorePoints.resolve(caller, oldQuery, response) : undefined;
+    const newPoint = await this.restorePoints.resolve(caller, { ...now, snapshot }, response);
+    await this.#send(caller, { ...newPoint, before: oldPoint }, response);
   }
 
   /** Sends one line of JSON for each changed key, and a final summary line. */
   async #send(
     caller: Principal,
-    { before, prefix, base64, namespace, noise, as, keysOnly, showSecrets, ...which }: DiffQuery,
+    { before, prefix, base64, namespace, noise, as, keysOnly, showSecrets, ...scope }: DiffQuery,
     response: Response,
   ): Promise<void> {
     requireSecretAccess(caller, showSecrets);
     const signal = abortOnClose(response);
 
-    const streamDiff = async (old: OpenedView, now: OpenedView): Promise<void> => {
+    const streamDiff = async (oldView: OpenedView, now: OpenedView): Promise<void> => {
       const place = await this.readLimits.exports.take(tooManyReadsError, signal);
       try {
-        for (const { found } of [old, now]) await requireThawed(this.boot, found);
-        const prefixes = [...new Set([...old.view.kubernetes, ...now.view.kubernetes])];
-        const opener = combineDecryptors(await old.held.opener(), await now.held.opener());
+        for (const { found } of [oldView, now]) await requireThawed(this.boot, found);
+        const prefixes = [...new Set([...oldView.view.kubernetes, ...now.view.kubernetes])];
+        const opener = combineDecryptors(await oldView.held.opener(), await now.held.opener());
         const leftOut = { keys: 0, objects: 0 };
         const toChangeDocument = ({ change, key, place, before: was, after, lookAfter }: Change): Json => {
           const { group = null, resource = null, name = null } = place ?? {};
           const toValueDocument = (value: ChangedValue | undefined): Json => {
             if (value === undefined) return null;
             const entry = { latin1: key, key: Buffer.from(key, 'latin1') };
-            const read = decodeValue(entry, value.bytes, opener, prefixes);
-            return valueDocument(noise || as === 'object' ? read : withoutNoisyFields(read), {
+            const decodedValue = decodeValue(entry, value.bytes, opener, prefixes);
+            return valueDocument(noise || as === 'object' ? decodedValue : withoutNoisyFields(decodedValue), {
               as,
               showSecrets,
             });
           };
-          const inside = place?.namespace ?? null;
+          const objectNamespace = place?.namespace ?? null;
           const identity = {
             change,
             ...toTextOrBase64Field('key', key),
             group,
             resource,
-            namespace: inside,
+            namespace: objectNamespace,
             name,
           };
           const values: JsonObject = keysOnly
@@ -127,7 +127,7 @@ export class DiffService {
         let differ = 0;
         const flush = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
           const entries = keysOnly ? [] : changes.map(({ key }) => ({ latin1: key }));
-          for (const { found } of old.found.id === now.found.id ? [now] : [old, now])
+          for (const { found } of oldView.found.id === now.found.id ? [now] : [oldView, now])
             await this.reader.auditRead(caller, found, entries, !showSecrets);
           if (!response.headersSent) response.status(200).set('Content-Type', 'application/jsonl');
           await write(Buffer.from(text));
@@ -139,12 +139,12 @@ export class DiffService {
           withNoise: noise,
           prefix: decodeQueryBytes(prefix, base64),
           isWanted: namespace === undefined ? undefined : namespaceKeyFilter(namespace, prefixes),
-          onNoise: (what: 'key' | 'object') => {
-            leftOut[`${what}s`]++;
+          onNoise: (noiseKind: 'key' | 'object') => {
+            leftOut[`${noiseKind}s`]++;
           },
         };
         await sendSpooledResponse(this.readLimits, place, response, async (write) => {
-          for await (const change of changesBetween(old.view, now.view, options)) {
+          for await (const change of changesBetween(oldView.view, now.view, options)) {
             differ++;
             changes.push(change);
             text += `${toJson(toChangeDocument(change))}\n`;
@@ -159,10 +159,10 @@ export class DiffService {
     };
 
     await this.reader
-      .withSnapshot(caller, which, (now) => {
+      .withSnapshot(caller, scope, (now) => {
         const { from } = revisionRange(now.held.snapshot.summary);
-        const first = before ?? { ...which, snapshot: now.found.id, revision: from };
-        return this.reader.withSnapshot(caller, first, (old) => streamDiff(old, now));
+        const first = before ?? { ...scope, snapshot: now.found.id, revision: from };
+        return this.reader.withSnapshot(caller, first, (oldView) => streamDiff(oldView, now));
       })
       .catch((error: unknown) => {
         // The client has disconnected.
@@ -171,21 +171,21 @@ export class DiffService {
   }
 }
 
-function withoutNoisyFields(read: DecodedValue): DecodedValue {
-  const { object } = read;
+function withoutNoisyFields(decodedValue: DecodedValue): DecodedValue {
+  const { object } = decodedValue;
   return object === undefined
-    ? read
-    : { ...read, object: { ...object, object: withoutNoise(object.object) } };
+    ? decodedValue
+    : { ...decodedValue, object: { ...object, object: withoutNoise(object.object) } };
 }
 
 /** Decrypts with the encryption keys of either snapshot. */
-function combineDecryptors(one: ValueDecryptor, other: ValueDecryptor): ValueDecryptor {
+function combineDecryptors(first: ValueDecryptor, second: ValueDecryptor): ValueDecryptor {
   return {
     decrypt(key, value) {
       try {
-        return one.decrypt(key, value);
+        return first.decrypt(key, value);
       } catch (error) {
-        if (error instanceof KubernetesError) return other.decrypt(key, value);
+        if (error instanceof KubernetesError) return second.decrypt(key, value);
         throw error;
       }
     },

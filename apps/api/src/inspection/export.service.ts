@@ -48,13 +48,13 @@ export class ExportService {
   /** Sends a tar archive of all objects below a prefix. @throws ApiError `look.no-such-key` when there are none */
   async sendArchive(
     caller: Principal,
-    { prefix, base64, namespace, all, showSecrets, ...which }: ExportQuery,
+    { prefix, base64, namespace, all, showSecrets, ...scope }: ExportQuery,
     response: Response,
   ): Promise<void> {
     requireSecretAccess(caller, showSecrets);
     const signal = abortOnClose(response);
     await this.reader
-      .withSnapshot(caller, which, async ({ view, held, found }) => {
+      .withSnapshot(caller, scope, async ({ view, held, found }) => {
         const place = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
@@ -62,11 +62,11 @@ export class ExportService {
           const notes = new ExportNotes();
           const readable = showSecrets ? view : withoutSecrets(view, opener, () => notes.secrets++);
           const attributes = { mode: 0o600, mtime: new Date(held.snapshot.summary.time) };
-          const below = decodeQueryBytes(prefix, base64);
+          const keyPrefix = decodeQueryBytes(prefix, base64);
           const isWanted =
             namespace === undefined ? undefined : namespaceKeyFilter(namespace, view.kubernetes);
-          const isSelected = (key: string): boolean => isInKeyRange({ prefix: below, isWanted }, key);
-          await requireOneKubernetesCluster(view, { prefix: below, isWanted });
+          const isSelected = (key: string): boolean => isInKeyRange({ prefix: keyPrefix, isWanted }, key);
+          await requireOneKubernetesCluster(view, { prefix: keyPrefix, isWanted });
           const before =
             namespace === undefined
               ? undefined
@@ -77,7 +77,7 @@ export class ExportService {
             );
           let isAny = false;
           const addFiles: Parameters<typeof writeTar>[1] = async (add) => {
-            for await (const entries of batchEntries(view, { prefix: below, isWanted, signal })) {
+            for await (const entries of batchEntries(view, { prefix: keyPrefix, isWanted, signal })) {
               await this.reader.auditRead(caller, found, entries, !showSecrets);
               if (!isAny) {
                 isAny = true;
@@ -103,7 +103,7 @@ export class ExportService {
               );
               notes.addResult(result);
             }
-            if (!isAny) throw emptyExportError(latin1(below), namespace, before?.revision);
+            if (!isAny) throw emptyExportError(latin1(keyPrefix), namespace, before?.revision);
             await add({ name: 'NOTES.txt', bytes: notes.toFileContent(), ...attributes });
           };
           await sendSpooledResponse(this.readLimits, place, response, (write) => writeTar(write, addFiles));
@@ -138,11 +138,11 @@ class ExportNotes {
   readonly #lines: string[] = [];
   readonly #madeAgain = new Map<string, number>();
   readonly #unknownFields = new Set<string>();
-  #untold = 0;
+  #unreportedCount = 0;
 
   add(line: string): void {
     if (this.#lines.length < MOST_NOTES) this.#lines.push(line);
-    else this.#untold++;
+    else this.#unreportedCount++;
   }
 
   addResult({
@@ -176,17 +176,17 @@ class ExportNotes {
         ? [`Omitted unknown fields: ${[...this.#unknownFields].join(', ')}`]
         : []),
       ...this.#lines,
-      ...(this.#untold > 0 ? [`And ${this.#untold} more.`] : []),
+      ...(this.#unreportedCount > 0 ? [`And ${this.#unreportedCount} more.`] : []),
     ];
     return Buffer.from(lines.map((line) => `${printable(line)}\n`).join(''));
   }
 }
 
-/** @param whole the last revision before the deletion */
+/** @param revisionBeforeDeletion the last revision before the deletion */
 function emptyExportError(
   prefix: string,
   namespace: string | undefined,
-  whole: number | undefined,
+  revisionBeforeDeletion: number | undefined,
 ): ApiError {
   const where = [
     ...(prefix === '' ? [] : [` that begins with ${formatKey(prefix)}`]),
@@ -194,8 +194,8 @@ function emptyExportError(
   ].join('');
   return new ApiError('look.no-such-key', `There is no key${where} in the snapshot.`, {
     advice:
-      whole === undefined
+      revisionBeforeDeletion === undefined
         ? 'GET /v1/snapshots/{snapshot}/levels lists the keys that your API key may see.'
-        : `The objects were deleted. Use revision=${whole}, the last revision that has all of them.`,
+        : `The objects were deleted. Use revision=${revisionBeforeDeletion}, the last revision that has all of them.`,
   });
 }

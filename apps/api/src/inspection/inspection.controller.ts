@@ -49,8 +49,8 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const which = { ...query, snapshot: params.snapshot };
-    sendJson(response, await this.keys.readHistory(caller, which, abortOnClose(response)));
+    const valueQuery = { ...query, snapshot: params.snapshot };
+    sendJson(response, await this.keys.readHistory(caller, valueQuery, abortOnClose(response)));
   }
 
   @Operation(routes.readKeyValue)
@@ -68,8 +68,8 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const which = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
-    const text = await this.manifests.read(caller, which);
+    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
+    const text = await this.manifests.read(caller, resolvedQuery);
     response.status(200).type('application/yaml').end(text);
   }
 
@@ -96,8 +96,8 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const which = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
-    const text = await this.manifests.combine(caller, which, abortOnClose(response));
+    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
+    const text = await this.manifests.combine(caller, resolvedQuery, abortOnClose(response));
     response.status(200).type('application/yaml').end(text);
   }
 
@@ -107,8 +107,8 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const which = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
-    await this.exports.sendArchive(caller, which, response);
+    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
+    await this.exports.sendArchive(caller, resolvedQuery, response);
   }
 
   @Operation(routes.diffSnapshots)

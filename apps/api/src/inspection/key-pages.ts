@@ -72,13 +72,13 @@ interface RestorePointQuery {
 
 /** Pins later pages to the snapshot and revision that `latest` or a time resolved to on the first page. */
 export function pinToCursor<Asked extends RestorePointQuery>(
-  asked: Asked,
+  query: Asked,
   position: KeyPosition | undefined,
 ): Asked {
-  if (position === undefined) return asked;
-  const [begun, , , , revision] = position;
-  const snapshot = asked.snapshot === LATEST ? begun : asked.snapshot;
-  return { ...asked, snapshot, ...(typeof revision === 'number' && { revision, time: undefined }) };
+  if (position === undefined) return query;
+  const [pinnedSnapshot, , , , revision] = position;
+  const snapshot = query.snapshot === LATEST ? pinnedSnapshot : query.snapshot;
+  return { ...query, snapshot, ...(typeof revision === 'number' && { revision, time: undefined }) };
 }
 
 interface KeyPageRequest<Item extends KeyItem> {
@@ -102,16 +102,16 @@ export async function readKeyPage<Item extends KeyItem>(
   lists: ResumableLists,
   { snapshot, revision, limit, position, prefix, name, depthOf = () => 0, begin }: KeyPageRequest<Item>,
 ): Promise<Page<Item>> {
-  let [, after = null, more = 0, depth = 0] = position ?? [];
-  const buildListCacheKey = (): string => JSON.stringify([name, latin1(prefix), after, more]);
+  let [, after = null, skipCount = 0, depth = 0] = position ?? [];
+  const buildListCacheKey = (): string => JSON.stringify([name, latin1(prefix), after, skipCount]);
   let list = lists.get(buildListCacheKey());
   // An iterator serves each page once. A repeated request starts a new iterator.
   lists.delete(buildListCacheKey());
   if (list === undefined) {
-    const known = after === null ? undefined : Buffer.from(after, 'latin1');
-    const isDeeper = known !== undefined && depth > (prefix?.length ?? 0);
-    list = new ResumableList(begin({ prefix: isDeeper ? known.subarray(0, depth) : prefix, after: known }));
-    for (let left = more; left > 0 && (await list.peek()) !== undefined; left--) list.advance();
+    const afterKey = after === null ? undefined : Buffer.from(after, 'latin1');
+    const isDeeper = afterKey !== undefined && depth > (prefix?.length ?? 0);
+    list = new ResumableList(begin({ prefix: isDeeper ? afterKey.subarray(0, depth) : prefix, after: afterKey }));
+    for (let keysToSkip = skipCount; keysToSkip > 0 && (await list.peek()) !== undefined; keysToSkip--) list.advance();
   }
   const items: Item[] = [];
   let bytes = 0;
@@ -121,11 +121,11 @@ export async function readKeyPage<Item extends KeyItem>(
     items.push(item);
     bytes += item.latin1.length;
     if (JSON.stringify(item.latin1).length <= LONGEST_IN_CURSOR)
-      [after, more, depth] = [item.latin1, 0, depthOf(item)];
-    else more++;
+      [after, skipCount, depth] = [item.latin1, 0, depthOf(item)];
+    else skipCount++;
     item = (await list.peek()) as Item | undefined;
   }
   if (item === undefined) return { items };
   lists.set(buildListCacheKey(), list);
-  return { items, next: encodeCursor([snapshot, after, more, depth, revision] satisfies KeyPosition) };
+  return { items, next: encodeCursor([snapshot, after, skipCount, depth, revision] satisfies KeyPosition) };
 }

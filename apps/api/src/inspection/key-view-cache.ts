@@ -43,13 +43,13 @@ export class KeyViewCache {
   readonly #stores: Pick<Boot['stores'], 'open'>;
   readonly #lookups: SlotPool;
   /** A view holds only memory, so evicting one does not disturb requests that still read it. */
-  readonly #held: LRUCache<string, CachedView>;
+  readonly #views: LRUCache<string, CachedView>;
   readonly #opening = new Map<string, Promise<CachedView>>();
 
   constructor(stores: Pick<Boot['stores'], 'open'>, lookups: SlotPool, limits: typeof LIMITS = LIMITS) {
     this.#stores = stores;
     this.#lookups = lookups;
-    this.#held = new LRUCache({
+    this.#views = new LRUCache({
       max: limits.views,
       maxSize: limits.bytes,
       sizeCalculation: ({ view }) => Math.max(1, view.heldBytes),
@@ -60,15 +60,15 @@ export class KeyViewCache {
   }
 
   /** @param revision defaults to the snapshot's last revision. @throws what `viewSnapshot` throws */
-  async open(found: FoundSnapshot, revision: number | undefined): Promise<CachedView> {
-    const name = JSON.stringify([found.store, found.cluster, found.id, revision]);
-    const known = this.#held.get(name) ?? this.#opening.get(name);
-    if (known !== undefined) return known;
-    const begun = this.#openView(found, revision);
-    this.#opening.set(name, begun);
+  async open(foundSnapshot: FoundSnapshot, revision: number | undefined): Promise<CachedView> {
+    const name = JSON.stringify([foundSnapshot.store, foundSnapshot.cluster, foundSnapshot.id, revision]);
+    const cachedView = this.#views.get(name) ?? this.#opening.get(name);
+    if (cachedView !== undefined) return cachedView;
+    const openingView = this.#openView(foundSnapshot, revision);
+    this.#opening.set(name, openingView);
     try {
-      const view = await begun;
-      this.#held.set(name, view);
+      const view = await openingView;
+      this.#views.set(name, view);
       return view;
     } finally {
       this.#opening.delete(name);
@@ -81,7 +81,7 @@ export class KeyViewCache {
     const { free } = await this.#lookups.take(tooManyReadsError);
     const view = await viewSnapshot(snapshot, { revision }).finally(free);
     let opener: Promise<ValueDecryptor> | undefined;
-    let defined: Promise<readonly Resource[]> | undefined;
+    let customResources: Promise<readonly Resource[]> | undefined;
     const loadCustomResources = async (): Promise<readonly Resource[]> => {
       const place = await this.#lookups.take(tooManyReadsError);
       return readCustomResources(view).finally(place.free);
@@ -98,8 +98,8 @@ export class KeyViewCache {
           throw error;
         })),
       defined: () =>
-        (defined ??= loadCustomResources().catch((error: unknown) => {
-          defined = undefined;
+        (customResources ??= loadCustomResources().catch((error: unknown) => {
+          customResources = undefined;
           throw error;
         })),
     };
@@ -155,11 +155,11 @@ function intersectPrefixes(
   limits: readonly string[] | undefined,
 ): (Uint8Array | undefined)[] {
   if (limits === undefined) return [prefix];
-  const wanted = latin1(prefix);
-  const known = latin1(after);
+  const requestedPrefix = latin1(prefix);
+  const afterKey = latin1(after);
   return limits
-    .filter((limit) => limit.startsWith(wanted) || wanted.startsWith(limit))
-    .map((limit) => (limit.length > wanted.length ? limit : wanted))
-    .filter((part) => known < part || known.startsWith(part))
+    .filter((limit) => limit.startsWith(requestedPrefix) || requestedPrefix.startsWith(limit))
+    .map((limit) => (limit.length > requestedPrefix.length ? limit : requestedPrefix))
+    .filter((part) => afterKey < part || afterKey.startsWith(part))
     .map((part) => Buffer.from(part, 'latin1'));
 }

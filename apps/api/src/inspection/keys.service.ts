@@ -43,7 +43,7 @@ interface HistoryQuery extends SnapshotScope {
   readonly base64: boolean;
 }
 
-const MOST_MOMENTS = 1000;
+const MAX_HISTORY_ITEMS = 1000;
 
 /** Lists and reads the keys in a snapshot. */
 @Injectable()
@@ -63,14 +63,14 @@ export class KeysService {
   ): Promise<object> {
     const { limit, recursive, contains } = query;
     const position = decodeKeyCursor(query.cursor);
-    const named = pinToCursor({ ...query, snapshot: reference }, position);
-    const which = await this.restorePoints.resolve(caller, named, response);
-    return this.reader.withSnapshot(caller, which, async (look) => {
+    const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, position);
+    const resolvedQuery = await this.restorePoints.resolve(caller, pinnedQuery, response);
+    return this.reader.withSnapshot(caller, resolvedQuery, async (look) => {
       const { held, found } = look;
       const view = contains === undefined ? look.view : filterByText(look.view, contains);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       const name = JSON.stringify([caller.name, recursive, contains]);
-      const list = { snapshot: found.id, revision: which.revision, limit, position, prefix, name };
+      const list = { snapshot: found.id, revision: resolvedQuery.revision, limit, position, prefix, name };
       const { items, ...rest } = recursive
         ? mapPage(
             await readKeyPage<KeyEntry>(held.lists, { ...list, begin: (range) => view.entries(range) }),
@@ -114,8 +114,8 @@ export class KeysService {
     query: InputOf<typeof routes.readKeyValue>['query'],
     response: Response,
   ): Promise<object> {
-    const which = await this.restorePoints.resolve(caller, { ...query, snapshot: reference }, response);
-    return this.reader.withAuditedValue(caller, which, (look, entry, value) => ({
+    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: reference }, response);
+    return this.reader.withAuditedValue(caller, resolvedQuery, (look, entry, value) => ({
       ...toSnapshotLocationFields(look),
       ...keyDocument(entry),
       ...valueDocument(value, query),
@@ -128,12 +128,12 @@ export class KeysService {
    */
   async readHistory(
     caller: Principal,
-    { snapshot, key, base64, ...which }: HistoryQuery,
+    { snapshot, key, base64, ...scope }: HistoryQuery,
     signal: AbortSignal,
   ): Promise<KeyHistoryView> {
-    const found = await this.finder.find(caller, snapshot, which);
-    const { store, ring } = await this.boot.stores.open(found.store, 'decrypt');
-    const cluster = clusterByName(store, ring, found.cluster);
+    const foundSnapshot = await this.finder.find(caller, snapshot, scope);
+    const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'decrypt');
+    const cluster = clusterByName(store, ring, foundSnapshot.cluster);
     const bytes = decodeQueryBytes(key, base64)!;
     const { free } = await this.readLimits.exports.take(tooManyReadsError, signal);
     try {
@@ -146,9 +146,9 @@ export class KeysService {
         ? await readKeyHistory({ cluster, summaries, signal }, bytes)
         : { events: [] };
       if (events.length === 0)
-        throw noSuchKeyError(formatKey(latin1(bytes)), `any snapshot of ${found.cluster}`);
-      const items = events.slice(-MOST_MOMENTS).reverse().map(toHistoryItem);
-      return { snapshot: found.id, cluster: found.cluster, store: found.store, items };
+        throw noSuchKeyError(formatKey(latin1(bytes)), `any snapshot of ${foundSnapshot.cluster}`);
+      const items = events.slice(-MAX_HISTORY_ITEMS).reverse().map(toHistoryItem);
+      return { snapshot: foundSnapshot.id, cluster: foundSnapshot.cluster, store: foundSnapshot.store, items };
     } finally {
       free();
     }
@@ -157,12 +157,12 @@ export class KeysService {
 
 /** Filters a view to the keys that contain a text, ignoring case. */
 function filterByText(view: KeyView, text: string): KeyView {
-  const wanted = lowercaseAscii(latin1(Buffer.from(text)));
+  const searchText = lowercaseAscii(latin1(Buffer.from(text)));
   return {
     ...view,
     async *entries(range) {
       for await (const block of view.entries(range))
-        yield block.filter((entry) => lowercaseAscii(entry.latin1).includes(wanted));
+        yield block.filter((entry) => lowercaseAscii(entry.latin1).includes(searchText));
     },
   };
 }

@@ -53,9 +53,9 @@ export class ManifestsService {
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
 
   /** The manifest of one object, as YAML. */
-  read(caller: Principal, which: ValueQuery): Promise<string> {
-    return this.reader.withAuditedValue(caller, which, async ({ held }, entry, value) =>
-      renderManifest(entry, value, which.showSecrets, await readApiServicesAndCrds(held.view, [entry])),
+  read(caller: Principal, valueQuery: ValueQuery): Promise<string> {
+    return this.reader.withAuditedValue(caller, valueQuery, async ({ held }, entry, value) =>
+      renderManifest(entry, value, valueQuery.showSecrets, await readApiServicesAndCrds(held.view, [entry])),
     );
   }
 
@@ -66,12 +66,12 @@ export class ManifestsService {
    */
   async combine(
     caller: Principal,
-    { key: keys, all, showSecrets, ...which }: ManifestsQuery,
+    { key: keys, all, showSecrets, ...scope }: ManifestsQuery,
     signal: AbortSignal,
   ): Promise<string> {
     const { yaml, included, omissions } = await this.build(
       caller,
-      [{ ...which, keys }],
+      [{ ...scope, keys }],
       { all, showSecrets },
       signal,
     );
@@ -100,8 +100,8 @@ export class ManifestsService {
     const budget = { bytes: MAX_MIB * 1024 * 1024 };
     let revision = 0;
     let cluster = '';
-    for (const { keys, deleted = false, ...which } of sources) {
-      await this.reader.withSnapshot(caller, which, async ({ view, held, found }) => {
+    for (const { keys, deleted = false, ...scope } of sources) {
+      await this.reader.withSnapshot(caller, scope, async ({ view, held, found }) => {
         const place = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
@@ -203,10 +203,10 @@ async function findEntries(
     let exists = false;
     for await (const block of view.entries({ prefix })) {
       // If a key exists, it is the first entry that has it as a prefix.
-      const found = isFolder ? block : block.slice(0, 1).filter((entry) => entry.latin1 === latin1(prefix));
-      for (const entry of found) entries.set(entry.latin1, entry);
-      chargeByteBudget(budget, found);
-      exists ||= found.length > 0;
+      const matchingEntries = isFolder ? block : block.slice(0, 1).filter((entry) => entry.latin1 === latin1(prefix));
+      for (const entry of matchingEntries) entries.set(entry.latin1, entry);
+      chargeByteBudget(budget, matchingEntries);
+      exists ||= matchingEntries.length > 0;
       if (!isFolder) break;
     }
     if (!exists) throw noSuchKeyError(formatKey(latin1(prefix)), view.title);
@@ -220,10 +220,10 @@ async function findDeletedEntries(
   keys: readonly string[],
   budget: Budget,
 ): Promise<readonly KeyEntry[]> {
-  const wanted = new Set(keys.map((key) => latin1(Buffer.from(key))));
-  const entries = ((await view.deleted?.((key) => wanted.has(key), true)) ?? []).map(({ entry }) => entry);
-  for (const entry of entries) wanted.delete(entry.latin1);
-  const [missing] = wanted;
+  const requestedKeys = new Set(keys.map((key) => latin1(Buffer.from(key))));
+  const entries = ((await view.deleted?.((key) => requestedKeys.has(key), true)) ?? []).map(({ entry }) => entry);
+  for (const entry of entries) requestedKeys.delete(entry.latin1);
+  const [missing] = requestedKeys;
   if (missing !== undefined) throw noSuchKeyError(`deleted key ${formatKey(missing)}`, view.title);
   chargeByteBudget(budget, entries);
   return entries;
@@ -236,10 +236,10 @@ function describeOmissions(
   leftOut: RestoreManifestView['leftOut'],
   owned: ReadonlyMap<string, number>,
 ): string[] {
-  const describeReason = (wanted: (typeof leftOut)[number]['reason'], why: string): string[] => {
-    const keys = leftOut.filter(({ reason }) => reason === wanted).map(({ key }) => key);
-    const more = keys.length > MAX_KEYS_NAMED ? ` and ${keys.length - MAX_KEYS_NAMED} more` : '';
-    return keys.length === 0 ? [] : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${more}: ${why}.`];
+  const describeReason = (leftOutReason: (typeof leftOut)[number]['reason'], explanation: string): string[] => {
+    const keys = leftOut.filter(({ reason }) => reason === leftOutReason).map(({ key }) => key);
+    const remainderText = keys.length > MAX_KEYS_NAMED ? ` and ${keys.length - MAX_KEYS_NAMED} more` : '';
+    return keys.length === 0 ? [] : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${remainderText}: ${explanation}.`];
   };
   return [
     ...describeReason('secret', 'may contain secrets. Use showSecrets=true to include them'),

@@ -8,10 +8,10 @@ import { sendSpooledResponse } from './send-spooled-response.ts';
 const PARTS = Array.from({ length: 24 }, (_, at) => Buffer.alloc(100 * 1024, at));
 const full = (): ApiError => new ApiError('download.too-many', 'Full.');
 
-async function begin(room: number, timeoutMs?: number) {
+async function begin(spoolBytes: number, timeoutMs?: number) {
   const places = createSlotPool(1, timeoutMs);
   const place = await places.take(full);
-  const downloadSpool = createDiskBudget(room);
+  const downloadSpool = createDiskBudget(spoolBytes);
   const response = new PassThrough();
   const sent = sendSpooledResponse(
     { spoolFolder: tmpdir(), spool: downloadSpool },
@@ -36,12 +36,12 @@ describe('a response of unknown size', () => {
 
   it.each([0, 2 ** 20])(
     'keeps its slot with only %i bytes of disk space, and arrives complete',
-    async (room) => {
-      const { places, place, downloadSpool, response, sent } = await begin(room, 100);
+    async (spoolBytes) => {
+      const { places, place, downloadSpool, response, sent } = await begin(spoolBytes, 100);
       await expect(places.take(full)).rejects.toThrow('Full.');
       expect(await buffer(response)).toEqual(Buffer.concat(PARTS));
       await sent;
-      expect(downloadSpool.reserve(room)).toBeDefined();
+      expect(downloadSpool.reserve(spoolBytes)).toBeDefined();
       place.free();
       (await places.take(full)).free();
     },

@@ -27,7 +27,7 @@ export async function sendSpooledResponse(
   const output = new PassThrough({ highWaterMark: AHEAD_BYTES });
   // The reader gets the error through iteration. This listener covers the case that no reader is left.
   output.on('error', () => undefined);
-  const making = make(async (part) => {
+  const production = make(async (part) => {
     if (output.destroyed) throw new Error('The client has disconnected.');
     if (!output.write(part)) await once(output, 'drain');
   }).then(
@@ -38,7 +38,7 @@ export async function sendSpooledResponse(
     await sendParts(response, spoolIncrementally(output, limits, place));
   } finally {
     output.destroy(new Error('The client has disconnected.'));
-    await making;
+    await production;
   }
 }
 
@@ -53,16 +53,16 @@ async function* spoolIncrementally(
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
   for (;;) {
-    let room: (() => void)[] | undefined;
+    let reservations: (() => void)[] | undefined;
     let leftOver: Uint8Array | undefined;
     const takeReservedParts = async function* (): AsyncGenerator<Uint8Array> {
       for (let step = await source.next(); step.done !== true; step = await source.next()) {
-        const taken = room && spool.reserve(step.value.length);
-        if (room !== undefined && taken === undefined) {
+        const reservation = reservations && spool.reserve(step.value.length);
+        if (reservations !== undefined && reservation === undefined) {
           leftOver = step.value;
           return;
         }
-        if (taken !== undefined) room?.push(taken);
+        if (reservation !== undefined) reservations?.push(reservation);
         yield step.value;
       }
     };
@@ -75,8 +75,8 @@ async function* spoolIncrementally(
           const first = spool.reserve(AHEAD_BYTES);
           if (first === undefined) return undefined;
           first();
-          const all = (room = []) as (() => void)[];
-          return () => all.forEach((giveBack) => giveBack());
+          const ownReservations = (reservations = []) as (() => void)[];
+          return () => ownReservations.forEach((giveBack) => giveBack());
         },
         onSpooled: () => {
           if (leftOver === undefined) free();

@@ -61,16 +61,16 @@ export class SnapshotReaderService {
    */
   async withSnapshot<Result>(
     caller: Principal,
-    { snapshot, revision, ...which }: ViewQuery,
+    { snapshot, revision, ...scope }: ViewQuery,
     work: (look: OpenedView) => Promise<Result>,
   ): Promise<Result> {
-    const found = await this.finder.find(caller, snapshot, which);
+    const foundSnapshot = await this.finder.find(caller, snapshot, scope);
     try {
-      const held = await this.keyViews.open(found, revision);
-      if (snapshot === LATEST) await requireUnambiguousName(held.snapshot);
-      return await work({ found, held, view: restrictView(caller, held.view) });
+      const cachedView = await this.keyViews.open(foundSnapshot, revision);
+      if (snapshot === LATEST) await requireUnambiguousName(cachedView.snapshot);
+      return await work({ found: foundSnapshot, held: cachedView, view: restrictView(caller, cachedView.view) });
     } catch (error) {
-      if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, found);
+      if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, foundSnapshot);
       throw error;
     }
   }
@@ -83,13 +83,13 @@ export class SnapshotReaderService {
    */
   async withAuditedValue<Result>(
     caller: Principal,
-    { revision, showSecrets, ...which }: ValueQuery,
+    { revision, showSecrets, ...scope }: ValueQuery,
     make: (look: OpenedView, entry: KeyEntry, value: DecodedValue) => Result | Promise<Result>,
   ): Promise<Result> {
     requireSecretAccess(caller, showSecrets);
-    const read = async (look: OpenedView): Promise<Result> => {
+    const readValue = async (look: OpenedView): Promise<Result> => {
       const { view, held, found } = look;
-      const versions = await findKeyVersions(view, which, held.defined);
+      const versions = await findKeyVersions(view, scope, held.defined);
       const entry = findVersionAtRevision(
         versions,
         held.snapshot.summary,
@@ -110,12 +110,12 @@ export class SnapshotReaderService {
       await this.auditRead(caller, found, [entry], !showSecrets);
       return answer;
     };
-    return this.withSnapshot(caller, which, (look) =>
+    return this.withSnapshot(caller, scope, (look) =>
       // The default view has every version in the snapshot. A later revision needs a view that includes the
       // change log.
       revision === undefined || revision <= look.view.revision
-        ? read(look)
-        : this.withSnapshot(caller, { ...which, revision }, read),
+        ? readValue(look)
+        : this.withSnapshot(caller, { ...scope, revision }, readValue),
     );
   }
 
@@ -156,28 +156,28 @@ interface KeyQuery {
 /**
  * All versions of a key in a view, oldest first.
  *
- * @param defined returns the cluster's custom resources
+ * @param listCustomResources returns the cluster's custom resources
  * @throws ApiError `look.no-such-key`
  */
 export async function findKeyVersions(
   view: KeyView,
   { key, base64, namespace = 'default' }: KeyQuery,
-  defined: () => Promise<readonly Resource[]>,
+  listCustomResources: () => Promise<readonly Resource[]>,
 ): Promise<readonly KeyVersion[]> {
-  const given = decodeQueryBytes(key, base64)!;
-  const exact = await view.versions(given);
-  if (exact.length > 0) return exact;
-  const named = base64
+  const givenKey = decodeQueryBytes(key, base64)!;
+  const exactVersions = await view.versions(givenKey);
+  if (exactVersions.length > 0) return exactVersions;
+  const candidateKeys = base64
     ? []
-    : await candidateKeysForName(key, { namespace, prefixes: view.kubernetes, defined });
+    : await candidateKeysForName(key, { namespace, prefixes: view.kubernetes, defined: listCustomResources });
   // A trailing slash names a whole resource kind, not one key.
-  const places = named.filter((place) => !place.endsWith('/'));
+  const places = candidateKeys.filter((place) => !place.endsWith('/'));
   for (const place of places) {
     const versions = await view.versions(Buffer.from(place));
     if (versions.length > 0) return versions;
   }
-  const inside = formatNamespaceSuffix(places, view.kubernetes);
-  throw noSuchKeyError(`${formatKey(latin1(given))}${inside}`, view.title);
+  const namespaceSuffix = formatNamespaceSuffix(places, view.kubernetes);
+  throw noSuchKeyError(`${formatKey(latin1(givenKey))}${namespaceSuffix}`, view.title);
 }
 
 /** @throws ApiError `look.no-such-key`; SnapshotOperationError `moment.compacted`, `moment.ahead` */
@@ -187,17 +187,17 @@ function findVersionAtRevision(
   revision: number,
   viewed: number,
 ): KeyVersion {
-  const found = versions.findLast(({ modRevision }) => modRevision <= revision);
+  const version = versions.findLast(({ modRevision }) => modRevision <= revision);
   // The version that was current at the compaction is kept, however old it is.
-  if (found?.modRevision !== revision && revision !== viewed) requireRevisionInSnapshot(snapshot, revision);
-  if (found !== undefined && !found.isDeleted) return found;
+  if (version?.modRevision !== revision && revision !== viewed) requireRevisionInSnapshot(snapshot, revision);
+  if (version !== undefined && !version.isDeleted) return version;
   const name = formatKey(versions[0]!.latin1);
-  const since = found === undefined ? 'was not there yet' : `was deleted at revision ${found.modRevision}`;
+  const since = version === undefined ? 'was not there yet' : `was deleted at revision ${version.modRevision}`;
   throw noSuchKeyError(name, `snapshot ${snapshot.id} at revision ${revision}: it ${since}`);
 }
 
-export function noSuchKeyError(what: string, where: string): ApiError {
-  return new ApiError('look.no-such-key', `There is no ${what} in ${where}.`, {
+export function noSuchKeyError(message: string, where: string): ApiError {
+  return new ApiError('look.no-such-key', `There is no ${message} in ${where}.`, {
     advice:
       'GET /v1/snapshots/{snapshot}/levels lists the keys that your API key may see. Name objects as in kubectl, such as deployment/web, with their namespace. A deleted key may be in an older snapshot or at an earlier revision.',
   });

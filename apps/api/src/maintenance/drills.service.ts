@@ -27,19 +27,19 @@ export class DrillsService {
       caller.showSecrets === true &&
       caller.keyPrefixes === undefined &&
       this.boot.stores.can(store, 'decrypt');
-    const opened = await this.boot.stores.open(store, showsOutput ? 'decrypt' : 'read');
-    const cluster = clusterByName(opened.store, opened.ring, name);
+    const openedStore = await this.boot.stores.open(store, showsOutput ? 'decrypt' : 'read');
+    const cluster = clusterByName(openedStore.store, openedStore.ring, name);
     // The job is read first. If it ends in between, the caller sees it as running and asks again.
-    const found = await this.redisMonitor.runIfAvailable(() => jobWithState(queue, cluster.id));
+    const foundJob = await this.redisMonitor.runIfAvailable(() => jobWithState(queue, cluster.id));
     const reports = await listDrillReports(cluster, MAX_REPORTS);
     return {
       state:
-        found === undefined || isFinished(found.state)
+        foundJob === undefined || isFinished(foundJob.state)
           ? 'idle'
-          : found.state === 'active'
+          : foundJob.state === 'active'
             ? 'running'
             : 'queued',
-      error: found?.state === 'failed' ? parseJobFailure(found.job) : undefined,
+      error: foundJob?.state === 'failed' ? parseJobFailure(foundJob.job) : undefined,
       items: reports.map(
         ({
           id,

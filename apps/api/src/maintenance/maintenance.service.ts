@@ -52,17 +52,17 @@ export class MaintenanceService {
     const store = query.store ?? home;
     const queue = requireQueue(this.queues.drills, store);
     const folder = (await this.boot.stores.keyOf(store)).clusterIdOf(cluster);
-    const moment =
+    const restorePoint =
       (query.revision ?? query.time) === undefined
         ? undefined
         : await this.restorePoints.resolveRestorable(caller, { ...query, cluster, store }, response);
-    const id = moment === undefined ? folder : `${folder}-${moment.snapshot}-${moment.revision}`;
+    const id = restorePoint === undefined ? folder : `${folder}-${restorePoint.snapshot}-${restorePoint.revision}`;
     const job = {
       version: 1,
       store,
       cluster,
       folder,
-      ...(moment && { moment }),
+      ...(restorePoint && { moment: restorePoint }),
       requestedBy: caller.name,
     } as const;
     const state = await this.redisMonitor.runIfAvailable(async () => {

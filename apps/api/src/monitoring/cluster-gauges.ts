@@ -13,10 +13,10 @@ type ReadValue = (cluster: ClusterEvidence, list: ProblemList) => number | boole
 /** Registers the gauges that come from the problem list and its evidence. @returns a function that unregisters them */
 export function observeClusters(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
   // The gauges of one scrape share an assessment.
-  let running: Promise<Assessment> | undefined;
-  const read = (): Promise<Assessment> => (running ??= assess().finally(() => (running = undefined)));
+  let runningAssessment: Promise<Assessment> | undefined;
+  const readAssessment = (): Promise<Assessment> => (runningAssessment ??= assess().finally(() => (runningAssessment = undefined)));
   const sample = (readValue: ReadValue) => async () => {
-    const { clusters, list } = await read();
+    const { clusters, list } = await readAssessment();
     return clusters.flatMap((cluster) => {
       const value = readValue(cluster, list);
       return value === undefined
@@ -28,7 +28,7 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
   const secondsSince = (time: string): number => (Date.now() - Date.parse(time)) / 1000;
   const stops = [
     metrics.problem.observe(async () =>
-      listProblemSamples((await read()).list).map((labels) => ({ value: 1, labels })),
+      listProblemSamples((await readAssessment()).list).map((labels) => ({ value: 1, labels })),
     ),
     metrics.backupAge.observe(
       sample(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),

@@ -19,9 +19,9 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
   const look = async (
     times: readonly string[],
     cluster = 'a',
-    said: Partial<SnapshotView> = {},
+    overrides: Partial<SnapshotView> = {},
   ): Promise<void> => {
-    const newest = new Map(times.map((time) => [idFor(time), { ...sampleView(time, cluster), ...said }]));
+    const newest = new Map(times.map((time) => [idFor(time), { ...sampleView(time, cluster), ...overrides }]));
     const contents = new Map([['folder', { cluster, ids: [...newest.keys()], newest }]]);
     const now = { name: 'main', contents, error: undefined } as unknown as StoreState;
     const queues = { backups: new Map([['main', queue]]) } as unknown as Queues;

@@ -66,11 +66,11 @@ export function observeMetrics(
   const readQueueDepths = () => redisMonitor.runIfAvailable(() => queueDepths(redis, listQueueNames()));
   const ends = [
     metrics.clustersLeftOut.observe(() => {
-      const known = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
+      const knownClusters = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
       // A cluster that falls back to an older definition is still backed up.
       const leftOut = registry
         .problems()
-        .filter(({ kind, cluster }) => kind === 'unreadable' && cluster !== undefined && !known.has(cluster));
+        .filter(({ kind, cluster }) => kind === 'unreadable' && cluster !== undefined && !knownClusters.has(cluster));
       return stores.names.map((name) => ({
         value: leftOut.filter(({ store }) => store === name).length,
         labels: { store: name },
@@ -133,13 +133,13 @@ function observeMaintenance(
     readonly labels: { cluster: string; store: string };
   }[];
   const collectStoreSamples = async (
-    toSamples: (its: LastRuns, store: string) => GaugeSamples,
+    toSamples: (lastRuns: LastRuns, store: string) => GaugeSamples,
   ): Promise<GaugeSamples> =>
     (
       await Promise.all(
         names.map(async (store) => {
-          const its = await runs.readCached(store);
-          return its === undefined ? [] : toSamples(its, store);
+          const lastRuns = await runs.readCached(store);
+          return lastRuns === undefined ? [] : toSamples(lastRuns, store);
         }),
       )
     ).flat();
@@ -150,11 +150,11 @@ function observeMaintenance(
         return value === undefined ? [] : [{ value, labels: { cluster: drill.cluster, store } }];
       }),
     );
-  const createCheckSampler = (valueOf: (found: CheckRun['clusters'][number]) => number) => () =>
+  const createCheckSampler = (valueOf: (clusterResult: CheckRun['clusters'][number]) => number) => () =>
     collectStoreSamples(({ check }, store) =>
-      (check?.clusters ?? []).map((found) => ({
-        value: valueOf(found),
-        labels: { cluster: found.cluster, store },
+      (check?.clusters ?? []).map((clusterResult) => ({
+        value: valueOf(clusterResult),
+        labels: { cluster: clusterResult.cluster, store },
       })),
     );
   return [
@@ -183,9 +183,9 @@ function observeMaintenance(
       (
         await Promise.all(
           names.map(async (store) => {
-            const its = await runs.readCached(store);
+            const lastRuns = await runs.readCached(store);
             return STORE_TASKS.flatMap((task) => {
-              const last = its?.[task];
+              const last = lastRuns?.[task];
               return last === undefined
                 ? []
                 : [{ value: Date.parse(last.finishedAt) / 1000, labels: { store, task } }];

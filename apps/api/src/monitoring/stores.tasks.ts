@@ -54,7 +54,7 @@ export class StoreScanTasks extends BackgroundService {
  * when the store is measured, because polling would cost one listing per cluster.
  */
 function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds {
-  let reported = new Set<string>();
+  let reportedMessages = new Set<string>();
   let isDue = true;
   let readAt = 0;
   const rounds = keepRunning({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
@@ -67,14 +67,14 @@ function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registr
     });
     isDue ||= problems.some(({ kind }) => kind === 'unreachable');
     for (const { message, ...problem } of problems) {
-      if (reported.has(message)) continue;
-      const what =
+      if (reportedMessages.has(message)) continue;
+      const summary =
         problem.kind === 'unreachable'
           ? 'The cluster definitions in a store cannot be read.'
           : 'A cluster definition is invalid or cannot be verified.';
-      log.warn(what, { ...problem, reason: message });
+      log.warn(summary, { ...problem, reason: message });
     }
-    reported = new Set(problems.map(({ message }) => message));
+    reportedMessages = new Set(problems.map(({ message }) => message));
   });
   return {
     wake() {

@@ -121,13 +121,13 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
   });
 
   it('immediately see what arrived during an outage', async () => {
-    const away = `${store.url}-away`;
-    await rename(store.url, away);
+    const movedFolder = `${store.url}-away`;
+    await rename(store.url, movedFolder);
     await minute();
     expect(replicas.map(({ storeIndex }) => storeIndex.get('main')!.error?.code)).toEqual(
       replicas.map(() => 'storage.missing'),
     );
-    await rename(away, store.url);
+    await rename(movedFolder, store.url);
     const came = CLUSTERS.slice(20, 30);
     for (const cluster of came) await putRecords(store, cluster, [{ time: new Date() }]);
     await minute();

@@ -69,8 +69,8 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
         throw error;
       }
     });
-    let known: string | undefined;
-    const watching = keepRunning(
+    let previousConfigurations: string | undefined;
+    const watcher = keepRunning(
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
         const isOurs = await runScanRound(boot, context, name, signal);
@@ -78,11 +78,11 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
         const isTried = performance.now() - failedAt < HOUR_MS;
         if (isOurs && !isTried && isMeasurementDue(state)) sizes.wake();
         const configurations = state.measures?.configurations;
-        if (known !== undefined && known !== configurations) context.onConfigured();
-        known = configurations;
+        if (previousConfigurations !== undefined && previousConfigurations !== configurations) context.onConfigured();
+        previousConfigurations = configurations;
       },
     );
-    return [watching, sizes];
+    return [watcher, sizes];
   });
   return {
     async stop() {
@@ -116,16 +116,16 @@ export async function runScanRound(
   // The lease lasts a round and a half, so that another replica takes over in the second round.
   const forMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
   if (!(await coordinator.acquire(name, forMs))) {
-    const reported = await coordinator.readReport(name);
-    if (reported !== undefined) await storeIndex.adoptReplicaScan(name, reported, signal);
+    const replicaReport = await coordinator.readReport(name);
+    if (replicaReport !== undefined) await storeIndex.adoptReplicaScan(name, replicaReport, signal);
     return false;
   }
-  const most = Math.ceil(storeListings * Math.max(1, storeScan / MINUTE_MS));
+  const maxFolders = Math.ceil(storeListings * Math.max(1, storeScan / MINUTE_MS));
   // After an outage any cluster may have new snapshots, so everything is scanned.
-  const wasAway = storeIndex.get(name)!.error !== undefined;
+  const wasUnavailable = storeIndex.get(name)!.error !== undefined;
   const now =
     first ??
-    (await (wasAway ? storeIndex.scan(name, signal) : storeIndex.scanDueClusters(name, most, signal)));
+    (await (wasUnavailable ? storeIndex.scan(name, signal) : storeIndex.scanDueClusters(name, maxFolders, signal)));
   await coordinator.publish(now, forMs);
   // Another replica may be able to reach the store.
   if (now.error !== undefined) await coordinator.release(name);
@@ -143,13 +143,13 @@ async function measureUntilNewestIsComplete(
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const found = await storeIndex.measure(name, signal);
-    if (found.length === 0) {
+    const incompleteSnapshots = await storeIndex.measure(name, signal);
+    if (incompleteSnapshots.length === 0) {
       const { asOf, ...sizes } = sumSizes(storeIndex.get(name)!)!;
       await recordDailySizes(redis, name, { day: asOf.slice(0, 10), ...sizes });
       return;
     }
-    for (const { folder, id } of found) {
+    for (const { folder, id } of incompleteSnapshots) {
       log.error('A snapshot cannot be restored, because an object that it needs is missing from the store.', {
         store: name,
         snapshot: id,
@@ -196,25 +196,25 @@ export async function emitFoundSnapshots(
   if (queue === undefined || now.error !== undefined) return;
   const markers = keys.schedule(redis.prefix, `found/${now.name}`);
   // A Map, because a cluster may be named `constructor`.
-  const seen = new Map(Object.entries(await orRedisError(redis.client.hgetall(markers))));
-  const isFirstLook = !seen.has(FIRST_SCAN);
-  for (const [folder, held] of now.contents) {
-    const { cluster } = held;
-    const fresh = findNewSnapshots([...held.newest.values()], seen.get(cluster)?.split(' ') ?? []);
-    if (fresh.length === 0) continue;
+  const seenIdsByCluster = new Map(Object.entries(await orRedisError(redis.client.hgetall(markers))));
+  const isFirstLook = !seenIdsByCluster.has(FIRST_SCAN);
+  for (const [folder, indexedCluster] of now.contents) {
+    const { cluster } = indexedCluster;
+    const newSnapshots = findNewSnapshots([...indexedCluster.newest.values()], seenIdsByCluster.get(cluster)?.split(' ') ?? []);
+    if (newSnapshots.length === 0) continue;
     // The new snapshot may belong to a backup job that has not finished yet.
     if (!isFirstLook && (await isUnfinished(await findCurrentBackup(redis, queue, now.name, cluster))))
       continue;
     if (!isFirstLook) {
-      const copied = await Promise.all(fresh.map(({ id }) => isCopy(now.name, folder, id)));
+      const copied = await Promise.all(newSnapshots.map(({ id }) => isCopy(now.name, folder, id)));
       await emitExternalSnapshots(
         redis,
         queue,
         now.name,
-        fresh.filter((_, at) => !copied[at]),
+        newSnapshots.filter((_, at) => !copied[at]),
       );
     }
-    await orRedisError(redis.client.hset(markers, cluster, listRecentIds(held).join(' ')));
+    await orRedisError(redis.client.hset(markers, cluster, listRecentIds(indexedCluster).join(' ')));
   }
   if (isFirstLook) await orRedisError(redis.client.hset(markers, FIRST_SCAN, new Date().toISOString()));
 }
@@ -222,22 +222,22 @@ export async function emitFoundSnapshots(
 /** This hash field cannot collide with a cluster, because cluster names are never empty. */
 const FIRST_SCAN = '';
 
-/** The snapshots that were not seen before, oldest first. @param known the result of {@link listRecentIds} */
-function findNewSnapshots(snapshots: readonly SnapshotView[], known: readonly string[]): SnapshotView[] {
-  const [from = ''] = known;
-  const seen = new Set(known);
-  return snapshots.filter(({ id }) => id > from && !seen.has(id)).sort((a, b) => (a.id < b.id ? -1 : 1));
+/** The snapshots that were not seen before, oldest first. @param knownIds the result of {@link listRecentIds} */
+function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly string[]): SnapshotView[] {
+  const [from = ''] = knownIds;
+  const seenIds = new Set(knownIds);
+  return snapshots.filter(({ id }) => id > from && !seenIds.has(id)).sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /**
  * The start of the last day, formatted like an id, followed by that day's ids. If the day has more snapshots
  * than the index holds, the list starts at the oldest indexed one.
  */
-function listRecentIds(held: ClusterSnapshots): string[] {
-  const ids = [...held.newest.keys()];
+function listRecentIds(indexedCluster: ClusterSnapshots): string[] {
+  const ids = [...indexedCluster.newest.keys()];
   const day = new Date(timeOfId(ids.at(-1)!).getTime() - LATE_MS);
   const dayBegan = day.toISOString().toLowerCase().replaceAll(/[-:.]/g, '');
-  const from = olderIds(held).length > 0 && ids[0]! > dayBegan ? ids[0]! : dayBegan;
+  const from = olderIds(indexedCluster).length > 0 && ids[0]! > dayBegan ? ids[0]! : dayBegan;
   return [from, ...ids.filter((id) => id > from)];
 }
 
@@ -245,13 +245,13 @@ async function emitExternalSnapshots(
   redis: RedisHandle,
   queue: BackupsQueue,
   store: string,
-  fresh: readonly SnapshotView[],
+  newSnapshots: readonly SnapshotView[],
 ): Promise<void> {
-  if (fresh.length === 0) return;
-  const ours = await listCommittedSince(redis, store, queue, Date.parse(fresh[0]!.time));
-  for (const { id, cluster, proof, time, endedKeys } of fresh) {
-    const found = { cluster, store, snapshot: id, proof, time, ...(endedKeys && { endedKeys }) };
-    if (!ours.has(id)) await emitOnce(redis, 'snapshot.found', found);
+  if (newSnapshots.length === 0) return;
+  const ownSnapshots = await listCommittedSince(redis, store, queue, Date.parse(newSnapshots[0]!.time));
+  for (const { id, cluster, proof, time, endedKeys } of newSnapshots) {
+    const eventData = { cluster, store, snapshot: id, proof, time, ...(endedKeys && { endedKeys }) };
+    if (!ownSnapshots.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
   }
 }
 
@@ -264,7 +264,7 @@ async function listCommittedSince(
   queue: BackupsQueue,
   since: number,
 ): Promise<Set<string>> {
-  const arrived = await recentArrivals(redis, store);
+  const arrivals = await recentArrivals(redis, store);
   // Allow for clock skew between workers.
   const ids = await orRedisError(
     redis.client.zrangebyscore(queue.toKey('completed'), since - 10 * 60_000, '+inf'),
@@ -274,7 +274,7 @@ async function listCommittedSince(
     const result = backupResultSchema.safeParse(job?.returnvalue);
     return result.success ? [result.data.snapshot] : [];
   });
-  return new Set([...arrived.map(({ snapshot }) => snapshot), ...committed]);
+  return new Set([...arrivals.map(({ snapshot }) => snapshot), ...committed]);
 }
 
 /**

@@ -7,7 +7,7 @@ import { ApiError } from '../api-error.ts';
 import { securityHeaders } from '../http/middleware.ts';
 
 /** Where `tools/build-services.ts` puts it, beside the service. */
-const BUILT = path.join(import.meta.dirname, 'console');
+const CONSOLE_FOLDER = path.join(import.meta.dirname, 'console');
 
 /** File names that contain a content hash, and so can be cached forever. */
 const IS_HASHED = /-[A-Z0-9]{8}\.\w+(\.gz)?$/;
@@ -27,7 +27,7 @@ const buildContentSecurityPolicy = (nonce: string): Record<string, string[]> => 
 /**
  * Serves the web console at `/` and its assets below `/console`. The console gets all data through the API.
  */
-export function createConsoleRouter(folder = BUILT): Router {
+export function createConsoleRouter(folder = CONSOLE_FOLDER): Router {
   const router = express.Router({ strict: true, caseSensitive: true });
   router.get('/', async (request, response, next) => {
     const page = await readIndexPage(folder);

@@ -46,13 +46,13 @@ export class ServiceInfoController {
  * port.
  */
 function toHealthResponse({ status, checks }: HealthReport): Answer<object> {
-  const shown = Object.entries(checks).map(([name, { status: its, critical, code }]) => [
+  const shownChecks = Object.entries(checks).map(([name, { status: checkStatus, critical, code }]) => [
     name,
-    { status: its, critical, code },
+    { status: checkStatus, critical, code },
   ]);
   return {
     status: status === 'ok' ? 200 : 503,
     headers: {},
-    body: { status, checks: Object.fromEntries(shown) as object },
+    body: { status, checks: Object.fromEntries(shownChecks) as object },
   };
 }

@@ -194,28 +194,28 @@ export class ClusterEvidenceService {
     previous: ProblemList | undefined,
   ): Promise<readonly string[] | undefined> {
     const { name, store } = cluster;
-    const known = this.#acknowledged.get(name);
+    const cachedAcknowledgements = this.#acknowledged.get(name);
     const open = previous?.problems.filter(
       ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
     );
     const tokens = [...newTokens, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
-    const isWaiting = tokens.some((token) => token !== undefined && known?.tokens.includes(token) !== true);
-    const isFresh = known !== undefined && performance.now() - known.readAt < ACKNOWLEDGEMENTS_MS;
-    if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined) return known?.tokens;
-    const reading = this.#open(cluster)
+    const isWaiting = tokens.some((token) => token !== undefined && cachedAcknowledgements?.tokens.includes(token) !== true);
+    const isFresh = cachedAcknowledgements !== undefined && performance.now() - cachedAcknowledgements.readAt < ACKNOWLEDGEMENTS_MS;
+    if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined) return cachedAcknowledgements?.tokens;
+    const pendingRead = this.#open(cluster)
       .then(readAcknowledgements)
       .catch(() => undefined);
-    const stored = await withTimeoutOr(reading, STORE_TIMEOUT_MS, () => undefined);
-    if (stored === undefined) return known?.tokens;
+    const storedTokens = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
+    if (storedTokens === undefined) return cachedAcknowledgements?.tokens;
     // A request may have added a token in the meantime.
-    const all = [...new Set([...stored, ...(this.#acknowledged.get(name)?.tokens ?? [])])];
-    this.#acknowledged.set(name, { tokens: all, readAt: performance.now() });
-    return all;
+    const allTokens = [...new Set([...storedTokens, ...(this.#acknowledged.get(name)?.tokens ?? [])])];
+    this.#acknowledged.set(name, { tokens: allTokens, readAt: performance.now() });
+    return allTokens;
   }
 
   async #open({ name, store }: RegisteredCluster): Promise<Cluster> {
-    const opened = await this.boot.stores.open(store, 'read');
-    return clusterByName(opened.store, opened.ring, name);
+    const openedStore = await this.boot.stores.open(store, 'read');
+    return clusterByName(openedStore.store, openedStore.ring, name);
   }
 
   async #readRecord(name: string, now: Date): Promise<ClusterRecord | undefined> {
@@ -248,11 +248,11 @@ export class ClusterEvidenceService {
   #findScheduleWarning({ schedule, objectiveSeconds }: RegisteredCluster): string | undefined {
     if (schedule === undefined || schedule.paused) return undefined;
     const key = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
-    const found = this.#scheduleWarnings.get(key) ?? {
+    const cachedWarning = this.#scheduleWarnings.get(key) ?? {
       warning: findScheduleWarning({ schedule, objectiveSeconds }),
     };
-    this.#scheduleWarnings.set(key, found);
-    return found.warning;
+    this.#scheduleWarnings.set(key, cachedWarning);
+    return cachedWarning.warning;
   }
 }
 

@@ -12,7 +12,7 @@ export interface ClusterRecord {
 }
 
 const FIRST_SEEN = 'first-seen';
-const FOLLOWED_SINCE = 'followed-since';
+const CONTINUOUS_SINCE = 'followed-since';
 const INHERITED = 'inherited-snapshots';
 
 /** Times that are not recorded yet are `now`. */
@@ -22,7 +22,7 @@ export async function readClusterRecord(
   now: Date,
 ): Promise<ClusterRecord> {
   const batch = client.pipeline();
-  for (const hash of [FIRST_SEEN, FOLLOWED_SINCE, INHERITED]) batch.hget(keys.schedule(prefix, hash), name);
+  for (const hash of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED]) batch.hget(keys.schedule(prefix, hash), name);
   const [firstSeen, followedSince, inherited] = (await unwrapReplies(batch.exec())) as (string | null)[];
   const toTime = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
   return {
@@ -39,7 +39,7 @@ export async function recordRegistration(
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
   const batch = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
-  for (const hash of [FOLLOWED_SINCE, INHERITED, 'objectives']) batch.hdel(keys.schedule(prefix, hash), name);
+  for (const hash of [CONTINUOUS_SINCE, INHERITED, 'objectives']) batch.hdel(keys.schedule(prefix, hash), name);
   if (inheritedSnapshot !== undefined) batch.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
   await unwrapReplies(batch.exec());
 }
@@ -50,17 +50,17 @@ export async function recordFirstSightings(
   clusters: readonly RegisteredCluster[],
   now: Date,
 ): Promise<void> {
-  const [firstSeenKey, followedKey] = [
+  const [firstSeenKey, continuousSinceKey] = [
     keys.schedule(prefix, FIRST_SEEN),
-    keys.schedule(prefix, FOLLOWED_SINCE),
+    keys.schedule(prefix, CONTINUOUS_SINCE),
   ];
-  const seen = new Set(await orRedisError(client.hkeys(firstSeenKey)));
-  const followed = new Set(await orRedisError(client.hkeys(followedKey)));
+  const seenClusters = new Set(await orRedisError(client.hkeys(firstSeenKey)));
+  const continuousClusters = new Set(await orRedisError(client.hkeys(continuousSinceKey)));
   const batch = client.pipeline();
   for (const { name, followSeconds } of clusters) {
-    if (!seen.has(name)) batch.hsetnx(firstSeenKey, name, +now);
-    if (followSeconds !== undefined && !followed.has(name)) batch.hsetnx(followedKey, name, +now);
-    if (followSeconds === undefined && followed.has(name)) batch.hdel(followedKey, name);
+    if (!seenClusters.has(name)) batch.hsetnx(firstSeenKey, name, +now);
+    if (followSeconds !== undefined && !continuousClusters.has(name)) batch.hsetnx(continuousSinceKey, name, +now);
+    if (followSeconds === undefined && continuousClusters.has(name)) batch.hdel(continuousSinceKey, name);
   }
   await unwrapReplies(batch.exec());
 }

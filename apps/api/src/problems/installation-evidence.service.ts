@@ -33,9 +33,9 @@ const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
 const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
 /** Only a failed backup shows these errors, because the API's probe only reads and may use other credentials than the workers. */
 const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
-const REPORTED: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
+const REPORTED_CODES: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
 const IN_REDIS: readonly ProblemCode[] = [
-  ...REPORTED,
+  ...REPORTED_CODES,
   'store.full',
   'worker.stopped',
   'follower.stopped',
@@ -150,7 +150,7 @@ export class InstallationEvidenceService {
           error === undefined ? [] : [{ name, error }],
         ),
         reported: items,
-        undecided: [...(hasReporter ? [] : REPORTED), ...(isLogLost ? (['channel.failing'] as const) : [])],
+        undecided: [...(hasReporter ? [] : REPORTED_CODES), ...(isLogLost ? (['channel.failing'] as const) : [])],
       };
     });
     return { undecided: IN_REDIS, ...inRedis, configurationError: boot.live.rejection };
@@ -198,9 +198,9 @@ export class InstallationEvidenceService {
     });
   }
 
-  async #unlessRedisFails<Result>(read: () => Promise<Result>): Promise<Result | undefined> {
+  async #unlessRedisFails<Result>(readValue: () => Promise<Result>): Promise<Result | undefined> {
     try {
-      return await this.redisMonitor.runIfAvailable(read);
+      return await this.redisMonitor.runIfAvailable(readValue);
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
       return undefined;

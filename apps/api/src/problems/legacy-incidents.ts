@@ -31,20 +31,20 @@ export async function adoptLegacyIncidents(
     )
       return false;
     const { revision = 0, channels: states = {} } = state.current ?? {};
-    const told = Object.hasOwn(states, channel.name) ? [...states[channel.name]!.told] : [];
-    const untold = new Set(
+    const notifiedIncidents = Object.hasOwn(states, channel.name) ? [...states[channel.name]!.told] : [];
+    const unnotifiedIncidents = new Set(
       listCurrentIncidents(round, channel).filter(
-        ({ data }) => !told.some((each) => each.data.problem === data.problem),
+        ({ data }) => !notifiedIncidents.some((each) => each.data.problem === data.problem),
       ),
     );
     for (const alert of alerts) {
-      const incident = [...untold].find((each) => isSameProblem(alert, each));
-      if (incident !== undefined) untold.delete(incident);
+      const incident = [...unnotifiedIncidents].find((each) => isSameProblem(alert, each));
+      if (incident !== undefined) unnotifiedIncidents.delete(incident);
       const data =
         incident?.data ?? (NEVER_RESOLVED.test(alert) ? undefined : describeEndedAlert(alert, list.time));
-      if (data !== undefined) told.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
+      if (data !== undefined) notifiedIncidents.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
     }
-    await state.save({ list, revision: revision + 1, channels: { ...states, [channel.name]: { told } } });
+    await state.save({ list, revision: revision + 1, channels: { ...states, [channel.name]: { told: notifiedIncidents } } });
     await orRedisError(client.del(key));
   }
   return true;

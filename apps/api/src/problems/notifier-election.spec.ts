@@ -8,7 +8,7 @@ import { type NotifierBoot, SharedState } from './shared-state.ts';
 
 const folder = temporaryFolder();
 const LEASE_KEY = keys.notifierLease('test');
-const TOLD = { revision: 7, list: undefined, channels: { slack: { told: [] } } };
+const NOTIFIED_STATE = { revision: 7, list: undefined, channels: { slack: { told: [] } } };
 
 describe('two replicas', () => {
   let storeFolder: string;
@@ -78,17 +78,17 @@ describe('two replicas', () => {
     isRedisFull = false;
     values.delete(LEASE_KEY);
     expect(await elect(second)).toEqual([false]);
-    await first.state.save(TOLD);
+    await first.state.save(NOTIFIED_STATE);
     expect(await elect(first, second)).toEqual([false, true]);
-    expect(second.state.current?.channels).toEqual(TOLD.channels);
+    expect(second.state.current?.channels).toEqual(NOTIFIED_STATE.channels);
   });
 
   it('hand the role over during the outage when the leader stops', async () => {
     await elect(first, second);
-    await first.state.save(TOLD);
+    await first.state.save(NOTIFIED_STATE);
     await first.election.resign();
     expect(await elect(second)).toEqual([true]);
-    expect(second.state.current).toMatchObject({ channels: TOLD.channels });
+    expect(second.state.current).toMatchObject({ channels: NOTIFIED_STATE.channels });
   });
 
   it('replace a leader that no longer renews its lease', async () => {

@@ -33,23 +33,23 @@ async function emitRpoEvent(
   redis: RedisHandle,
   { name, store, policy: { rpoMs }, backups }: ClusterEvidence,
   problems: readonly Problem[],
-  reported: string | undefined,
+  reportedState: string | undefined,
   now: string,
 ): Promise<string | undefined> {
   if (rpoMs === undefined) return undefined;
-  if (backups === undefined) return reported;
+  if (backups === undefined) return reportedState;
   const takenAt = backups.restorable && Date.parse(backups.restorable.time);
   const data = { cluster: name, store, objectiveMs: rpoMs, ageMs: takenAt && Date.parse(now) - takenAt };
   const problem = problems.find(({ code }) => code === 'backup.due' || OVERDUE.includes(code));
   if (problem === undefined) {
-    if (takenAt === undefined) return reported;
+    if (takenAt === undefined) return reportedState;
     const id = `${store}/${name}/recovered/${takenAt}`;
-    if (reported !== undefined)
-      await emitOnce(redis, 'cluster.recovered', { ...data, wasOverdue: reported === 'overdue' }, { id });
+    if (reportedState !== undefined)
+      await emitOnce(redis, 'cluster.recovered', { ...data, wasOverdue: reportedState === 'overdue' }, { id });
     return undefined;
   }
   const phase = problem.code === 'backup.due' ? 'due' : 'overdue';
-  if (reported === phase || reported === 'overdue') return reported;
+  if (reportedState === phase || reportedState === 'overdue') return reportedState;
   const id = `${store}/${name}/${phase}/${Date.parse(problem.since)}`;
   if (phase === 'overdue') await emitOnce(redis, 'cluster.overdue', data, { id });
   else
@@ -67,25 +67,25 @@ async function emitLagEvent(
   redis: RedisHandle,
   { name, store, follower, undecided }: ClusterEvidence,
   problems: readonly Problem[],
-  reported: string | undefined,
+  reportedState: string | undefined,
   now: string,
 ): Promise<string | undefined> {
   if (follower === undefined)
-    return undecided?.includes('change-log.lagging') === true ? reported : undefined;
+    return undecided?.includes('change-log.lagging') === true ? reportedState : undefined;
   const { storedUntil: until, enabledAt = now } = follower;
   if (problems.some(({ code }) => code === 'change-log.lagging')) {
-    if (reported !== undefined) return reported;
+    if (reportedState !== undefined) return reportedState;
     const since = Math.max(Date.parse(until ?? enabledAt), Date.parse(enabledAt));
     const data = { cluster: name, store, behindMs: Date.parse(now) - since, until };
     await emitOnce(redis, 'cluster.behind', data, { id: `${store}/${name}/behind/${since}` });
     return String(since);
   }
-  if (reported === undefined || until === undefined) return reported;
+  if (reportedState === undefined || until === undefined) return reportedState;
   await emitOnce(
     redis,
     'cluster.caught-up',
     { cluster: name, store, until },
-    { id: `${store}/${name}/caught-up/${reported}` },
+    { id: `${store}/${name}/caught-up/${reportedState}` },
   );
   return undefined;
 }

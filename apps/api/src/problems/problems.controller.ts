@@ -86,13 +86,13 @@ export class ProblemsController {
     @Input() { params, body }: InputOf<typeof routes.reportProblems>,
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
-    const visible = new Set((await this.clusterAccess.listVisible(caller)).map(({ name }) => name));
+    const visibleClusters = new Set((await this.clusterAccess.listVisible(caller)).map(({ name }) => name));
     const source = `${caller.name}/${params.source}`;
     const items = body.items.map((item) => ({
       ...item,
       subject: `${source}/${item.subject}`,
       // A limited key must not make the cluster of another team unhealthy.
-      cluster: caller.clusters === undefined || visible.has(item.cluster ?? '') ? item.cluster : undefined,
+      cluster: caller.clusters === undefined || visibleClusters.has(item.cluster ?? '') ? item.cluster : undefined,
     }));
     await this.redisMonitor.runIfAvailable(() => saveReport(this.redis, `key ${source}`, items));
     return noContent();

@@ -130,29 +130,29 @@ export class ProblemsService extends BackgroundService {
     previous: ProblemList | undefined,
     { stores }: Pick<Evidence, 'stores'>,
   ): Promise<boolean> {
-    const known = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
+    const knownProblems = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
     const available = new Set(stores.flatMap(({ name, error }) => (error === undefined ? name : [])));
-    const late = problems.filter(
+    const newRpoProblems = problems.filter(
       ({ id, code, store = '' }) =>
-        id.startsWith('backup.rpo/') && !known.has(`${code} ${id}`) && available.has(store),
+        id.startsWith('backup.rpo/') && !knownProblems.has(`${code} ${id}`) && available.has(store),
     );
-    const scans = mapConcurrently(late, SCANS_AT_ONCE, ({ store, clusters }) =>
+    const scans = mapConcurrently(newRpoProblems, SCANS_AT_ONCE, ({ store, clusters }) =>
       this.storeIndex.scanCluster(store!, clusters[0]!),
     );
     await waitForAllWithTimeout([scans], STORE_TIMEOUT_MS);
-    return late.length > 0;
+    return newRpoProblems.length > 0;
   }
 
   /** A backup stops waiting for its store after a while. Without this, a daily schedule would catch up only a day later. */
   async #repeatBackupsLostToOutage({ problems }: ProblemList): Promise<void> {
-    const ended = new Map(
+    const endTimes = new Map(
       problems.flatMap(({ id, endedAt }) => (endedAt === undefined ? [] : [[id, endedAt] as const])),
     );
     for (const { code, causedBy = '', clusters } of problems) {
-      if (code !== 'backup.failed' || !ended.has(causedBy)) continue;
+      if (code !== 'backup.failed' || !endTimes.has(causedBy)) continue;
       const cluster = this.clusterAccess.listLastKnown().find(({ name }) => name === clusters[0]);
       if (cluster?.schedule?.paused === false)
-        await repeatFailedBackup(this.redis, this.queues, cluster, new Date(ended.get(causedBy)!));
+        await repeatFailedBackup(this.redis, this.queues, cluster, new Date(endTimes.get(causedBy)!));
     }
   }
 }

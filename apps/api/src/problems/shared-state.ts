@@ -18,7 +18,7 @@ export class SharedState implements NotifierStateStore {
   #state: NotifierState | undefined;
   /** The revision that the store is known to have. */
   #storedRevision = 0;
-  #writing: Promise<void> | undefined;
+  #pendingWrite: Promise<void> | undefined;
   /** While this is false, saving does not wait for Redis. */
   isRedisAvailable = false;
   /** Whether this or an earlier process is known to have kept a copy in Redis. */
@@ -39,7 +39,7 @@ export class SharedState implements NotifierStateStore {
   async save(state: NotifierState): Promise<void> {
     this.#state = state;
     if (state.revision > this.#storedRevision)
-      this.#writing ??= this.#writeToStore().finally(() => (this.#writing = undefined));
+      this.#pendingWrite ??= this.#writeToStore().finally(() => (this.#pendingWrite = undefined));
     if (!this.isRedisAvailable) return;
     const { client, prefix } = this.#boot.fastRedis;
     this.wasShared = true;
@@ -66,29 +66,29 @@ export class SharedState implements NotifierStateStore {
 
   /** Does nothing if the store has no copy or does not answer. */
   async adoptFromStore(): Promise<void> {
-    const reading = openSharedFolder(this.#boot)
+    const pendingRead = openSharedFolder(this.#boot)
       .then((folder) => folder && readMonitoringRecord(folder, 'notified'))
       .catch(() => undefined);
-    const stored = await withTimeoutOr(reading, STORE_TIMEOUT_MS, () => undefined);
-    if (!isState(stored)) return;
-    this.#storedRevision = stored.revision;
+    const storedState = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
+    if (!isState(storedState)) return;
+    this.#storedRevision = storedState.revision;
     this.wasShared = true;
     // With equal revisions, the other copies have the newer list.
-    if (stored.revision > (this.#state?.revision ?? -1)) this.#state = stored;
+    if (storedState.revision > (this.#state?.revision ?? -1)) this.#state = storedState;
   }
 
   /** Waits briefly until the store has the last state. */
   async flush(): Promise<void> {
-    await withTimeoutOr(this.#writing ?? Promise.resolve(), STORE_TIMEOUT_MS, () => undefined);
+    await withTimeoutOr(this.#pendingWrite ?? Promise.resolve(), STORE_TIMEOUT_MS, () => undefined);
   }
 
   #adopt(copy: unknown): void {
     if (!isState(copy)) return;
-    const own = this.#state;
+    const ownState = this.#state;
     const isNewer =
-      own === undefined ||
-      copy.revision > own.revision ||
-      (copy.revision === own.revision && (copy.list?.time ?? '') > (own.list?.time ?? ''));
+      ownState === undefined ||
+      copy.revision > ownState.revision ||
+      (copy.revision === ownState.revision && (copy.list?.time ?? '') > (ownState.list?.time ?? ''));
     if (isNewer) this.#state = copy;
   }
 

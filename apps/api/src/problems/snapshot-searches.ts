@@ -12,7 +12,7 @@ type Search<Result> = (cluster: Cluster, latest: string, previous: Result | unde
 export class SnapshotSearches<Result extends { readonly latest: string }> {
   readonly #search: Search<Result>;
   readonly #results = new LRUCache<string, Result>({ max: 10_000 });
-  readonly #running = new Set<string>();
+  readonly #runningSearches = new Set<string>();
 
   constructor(search: Search<Result>) {
     this.#search = search;
@@ -23,21 +23,21 @@ export class SnapshotSearches<Result extends { readonly latest: string }> {
    * @returns undefined while the answer is not known
    */
   async read(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<Result | undefined> {
-    if (this.#results.get(key)?.latest !== latest && !this.#running.has(key))
+    if (this.#results.get(key)?.latest !== latest && !this.#runningSearches.has(key))
       await withTimeoutOr(this.#run(key, latest, openCluster), WAIT_MS, () => undefined);
     const result = this.#results.get(key);
     return result?.latest === latest ? result : undefined;
   }
 
   async #run(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<void> {
-    this.#running.add(key);
+    this.#runningSearches.add(key);
     try {
       this.#results.set(key, await this.#search(await openCluster(), latest, this.#results.get(key)));
     } catch (error) {
       // The store index reports a store or a record that cannot be read.
       if (!isKlosetError(error)) throw error;
     } finally {
-      this.#running.delete(key);
+      this.#runningSearches.delete(key);
     }
   }
 }

@@ -29,11 +29,11 @@ export function openWebhookQueues(
   redis: RedisHandle,
   options: OpenQueueOptions,
 ): WebhookQueues {
-  const opened = new Map<string, WebhookJobQueue>();
+  const openQueues = new Map<string, WebhookJobQueue>();
   const shared = openQueue(redis, WEBHOOKS_QUEUE, options);
   const getOrOpenQueue = (webhook: string): WebhookJobQueue => {
-    const queue = opened.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
-    opened.set(webhook, queue);
+    const queue = openQueues.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
+    openQueues.set(webhook, queue);
     return queue;
   };
   return {
@@ -43,12 +43,12 @@ export function openWebhookQueues(
       return [shared, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
     },
     async all() {
-      const known = await orRedisError(redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'));
-      const names = new Set([...config.webhooks.map(({ name }) => name), ...known]);
+      const knownWebhooks = await orRedisError(redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'));
+      const names = new Set([...config.webhooks.map(({ name }) => name), ...knownWebhooks]);
       return [shared, ...Array.from(names, getOrOpenQueue)];
     },
     async close() {
-      await Promise.all([shared, ...opened.values()].map((queue) => queue.close()));
+      await Promise.all([shared, ...openQueues.values()].map((queue) => queue.close()));
     },
   };
 }

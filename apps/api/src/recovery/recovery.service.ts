@@ -41,12 +41,12 @@ export class RecoveryService {
     const { point, time } = await this.#findRestorePoint(caller, { ...query, snapshot });
     const { base, revision, newerWrite } = point;
     const { id, cluster } = base.summary;
-    const opened = await this.boot.stores.open(point.store, 'read');
+    const openedStore = await this.boot.stores.open(point.store, 'read');
     const summary = await readSummaryWithKeyCheck(base.cluster, id);
     const { warnings, notes } = previewRestore(point);
-    const { description, view } = await describeStoreForCaller(opened, caller);
-    const seen = detectDistribution(summary);
-    const { distribution = seen.distribution, host } = query;
+    const { description, view } = await describeStoreForCaller(openedStore, caller);
+    const detection = detectDistribution(summary);
+    const { distribution = detection.distribution, host } = query;
     const reference = time === undefined ? id : snapshot;
     const choices = { distribution, host, reference, revision, time, storeName: view.name };
     const { hosts, ways } = await listRecoveryProcedures(summary, description, choices);
@@ -61,7 +61,7 @@ export class RecoveryService {
       warnings,
       store: view,
       distribution,
-      certain: query.distribution !== undefined || seen.isCertain,
+      certain: query.distribution !== undefined || detection.isCertain,
       hosts,
       ways,
       sheet: formatRecoverySheet(description, cluster, hosts.map(({ name }) => name).sort()),
@@ -102,15 +102,15 @@ export class RecoveryService {
       query.revision === undefined
         ? snapshot
         : (await this.restorePoints.find(caller, { ...query, snapshot })).snapshot;
-    const found = await this.finder.find(caller, base, query);
+    const foundSnapshot = await this.finder.find(caller, base, query);
     const { description, view } = await describeStoreForCaller(
-      await this.boot.stores.open(found.store, 'read'),
+      await this.boot.stores.open(foundSnapshot.store, 'read'),
       caller,
     );
     const { base64, before, beforeRevision, beforeTime, namespace, revision, time } = query;
     const isSame = before === undefined && beforeRevision === undefined && beforeTime === undefined;
-    const reference = time === undefined ? found.id : snapshot;
-    const commands = buildInspectCommands(found, description, {
+    const reference = time === undefined ? foundSnapshot.id : snapshot;
+    const commands = buildInspectCommands(foundSnapshot, description, {
       key: decodeQueryBytes(query.key, base64),
       prefix: decodeQueryBytes(query.prefix, base64),
       namespace,
@@ -120,12 +120,12 @@ export class RecoveryService {
       before: isSame
         ? undefined
         : {
-            id: before ?? (beforeTime === undefined ? found.id : LATEST),
+            id: before ?? (beforeTime === undefined ? foundSnapshot.id : LATEST),
             revision: beforeRevision,
             time: beforeTime,
           },
     });
-    return { snapshot: found.id, cluster: found.cluster, store: view, commands };
+    return { snapshot: foundSnapshot.id, cluster: foundSnapshot.cluster, store: view, commands };
   }
 
   /**

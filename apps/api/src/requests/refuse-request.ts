@@ -24,9 +24,9 @@ export async function refuseRequest(
   job: Pick<Job<unknown>, 'id' | 'data'>,
   error: JobFailure,
 ): Promise<void> {
-  const given = Object(job.data) as { readonly request?: unknown; readonly cluster?: unknown };
-  const request = uuid.safeParse(given.request).data ?? uuid.safeParse(job.id).data ?? deriveUuid(job.id!);
-  const cluster = clusterName.safeParse(given.cluster).data ?? NO_CLUSTER;
+  const jobData = Object(job.data) as { readonly request?: unknown; readonly cluster?: unknown };
+  const request = uuid.safeParse(jobData.request).data ?? uuid.safeParse(job.id).data ?? deriveUuid(job.id!);
+  const cluster = clusterName.safeParse(jobData.cluster).data ?? NO_CLUSTER;
   // A job can fail after its request became a backup. That backup has its own last event.
   if ((await readRequestState(redis, request))?.state === 'accepted') return;
   await writeRequestState(redis, { state: 'refused', request, cluster, at: new Date().toISOString(), error });
@@ -37,15 +37,15 @@ export async function refuseRequest(
 export async function refuseFailedRequests(
   redis: RedisHandle,
   queue: RequestsQueue,
-  reported: Set<string>,
+  reportedIds: Set<string>,
 ): Promise<void> {
   const since = Date.now() - LOOK_BACK_MS;
   const failed = new Set(
     await orRedisError(redis.client.zrangebyscore(queue.toKey('failed'), since, '+inf')),
   );
-  for (const id of reported) if (!failed.has(id)) reported.delete(id);
+  for (const id of reportedIds) if (!failed.has(id)) reportedIds.delete(id);
   for (const id of failed) {
-    if (reported.has(id)) continue;
+    if (reportedIds.has(id)) continue;
     const job = await orRedisError(queue.getJob(id));
     if (job !== undefined)
       await refuseRequest(
@@ -53,7 +53,7 @@ export async function refuseFailedRequests(
         job,
         parseJobFailure(job) ?? { code: 'job.unexpected', message: 'The job failed.' },
       );
-    reported.add(id);
+    reportedIds.add(id);
   }
 }
 

@@ -43,16 +43,16 @@ async function processRequest(
 ): Promise<Outcome> {
   const request = job.data;
   // Only an older API version queues scheduled jobs here. Current schedules are handled by `keepTime`.
-  const due = legacyDueTime(job);
+  const dueTime = legacyDueTime(job);
   const cluster = await boot.registry.get(request.cluster);
   const queue = cluster === undefined ? undefined : queues.backups.get(cluster.store);
   if (cluster === undefined || queue === undefined) {
     // The cluster was removed after its scheduled job was queued.
-    if (due !== undefined) return 'skipped';
+    if (dueTime !== undefined) return 'skipped';
     await refuseRequest(redis, job, toJobFailure(unknownClusterError(request.cluster)));
     return 'refused';
   }
-  if (due === undefined) {
+  if (dueTime === undefined) {
     return assignRequestToBackup(redis, queue, cluster, request).catch(async (error: unknown) => {
       if (!(error instanceof ApiError)) throw error;
       await refuseRequest(redis, job, toJobFailure(error));
@@ -65,7 +65,7 @@ async function processRequest(
     { redis, metrics: boot.metrics },
     queue,
     { ...cluster, schedule },
-    due,
+    dueTime,
     new Date(),
   );
 }

@@ -15,11 +15,11 @@ export class RequestTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { redis, log } = this.boot;
-    const reported = new Set<string>();
+    const reportedIds = new Set<string>();
     return [
       this.drainOnStop(openRequestWorker(this.boot, redis, this.backgroundQueues)),
       keepRunning({ name: 'failed requests', log, everyMs: FAILED_REQUESTS_MS }, (signal) =>
-        unlessAborted(refuseFailedRequests(redis, this.backgroundQueues.requests, reported), signal),
+        unlessAborted(refuseFailedRequests(redis, this.backgroundQueues.requests, reportedIds), signal),
       ),
     ];
   }

@@ -41,29 +41,29 @@ function* iterateDueTimes(
 ): Generator<number, undefined> {
   const rule = parseCronRule(cron);
   const today = Math.floor((from + utcOffsetAt(from, timeZone)) / DAY_MS) * DAY_MS;
-  let ahead: number[] = [];
+  let upcomingTimes: number[] = [];
   // Start a day early, because a clock change can shift a time into the next day.
   for (let day = today - step * DAY_MS; ; day += step * DAY_MS) {
     const isDue = rule.isOn(new Date(day));
-    if (!isDue && ahead.length === 0) continue;
+    if (!isDue && upcomingTimes.length === 0) continue;
     // No time zone changes its offset twice within three days.
     const offsets = [utcOffsetAt(day - DAY_MS, timeZone), utcOffsetAt(day + 2 * DAY_MS, timeZone)] as const;
-    if (ahead.length === 0 && offsets[0] === offsets[1]) {
+    if (upcomingTimes.length === 0 && offsets[0] === offsets[1]) {
       for (const time of step === 1 ? rule.times : rule.times.toReversed())
         if (step * (day + time - offsets[0] - from) >= 0) yield day + time - offsets[0];
       continue;
     }
     if (isDue) {
-      const moments = rule.times
+      const instants = rule.times
         .flatMap((time) => localTimeToInstants(day + time, offsets, timeZone, rule.goesOn))
         .filter((time) => step * (time - from) >= 0);
-      ahead = [...new Set([...ahead, ...moments])].sort((a, b) => step * (a - b));
+      upcomingTimes = [...new Set([...upcomingTimes, ...instants])].sort((a, b) => step * (a - b));
     }
     // Yield only the times that no later day can precede.
     const isNext = (time: number): boolean =>
       step === 1 ? time < day + DAY_MS - Math.max(...offsets) : time >= day - Math.min(...offsets);
-    const later = ahead.findIndex((time) => !isNext(time));
-    const next = ahead.splice(0, later === -1 ? ahead.length : later);
+    const firstLaterIndex = upcomingTimes.findIndex((time) => !isNext(time));
+    const next = upcomingTimes.splice(0, firstLaterIndex === -1 ? upcomingTimes.length : firstLaterIndex);
     yield* next;
   }
 }
@@ -79,11 +79,11 @@ function localTimeToInstants(
   goesOn: boolean,
 ): number[] {
   if (before === after) return [clock - before];
-  const moments = [clock - before, clock - after].filter(
+  const instants = [clock - before, clock - after].filter(
     (time) => time + utcOffsetAt(time, timeZone) === clock,
   );
-  if (moments.length === 0) return [clock - before];
-  return goesOn ? moments : moments.slice(0, 1);
+  if (instants.length === 0) return [clock - before];
+  return goesOn ? instants : instants.slice(0, 1);
 }
 
 interface Rule {
@@ -96,8 +96,8 @@ interface Rule {
 const rules = new LRUCache<string, Rule>({ max: 1000 });
 
 function parseCronRule(cron: string): Rule {
-  const known = rules.get(cron);
-  if (known !== undefined) return known;
+  const cachedRule = rules.get(cron);
+  if (cachedRule !== undefined) return cachedRule;
   const { fields } = CronExpressionParser.parse(cron, { tz: 'UTC' });
   const minutes = fields.minute.values;
   const times = fields.hour.values.flatMap((hour) =>
@@ -202,6 +202,6 @@ export function nextRuns(cluster: RegisteredCluster, now: Date, count: number): 
   if (schedule === undefined || schedule.paused) return [];
   const delayMs = jitterDelayMs(cluster, schedule);
   return nextDueTimes(schedule, new Date(now.getTime() - delayMs), count).map(
-    (due) => new Date(due.getTime() + delayMs),
+    (dueTime) => new Date(dueTime.getTime() + delayMs),
   );
 }

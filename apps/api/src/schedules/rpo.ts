@@ -29,13 +29,13 @@ const LEAST_SHARE = 0.75;
  */
 export function computeRpoTimes(
   cluster: RegisteredCluster,
-  objectiveSeconds: number,
+  rpoSeconds: number,
   since: number,
   indexed: Pick<ClusterSnapshots, 'newest'> | undefined,
 ): RpoTimes {
-  const objectiveMs = objectiveSeconds * 1000;
-  const missedAt = since + objectiveMs;
-  const earliest = since + objectiveMs * LEAST_SHARE;
+  const rpoMs = rpoSeconds * 1000;
+  const missedAt = since + rpoMs;
+  const earliest = since + rpoMs * LEAST_SHARE;
   const [run] = nextRuns(cluster, new Date(since), 1);
   const expectedAt = run?.getTime() ?? since + lastBackupInterval(indexed);
   // If the RPO is shorter than the backup interval, it is missed every time.
@@ -48,7 +48,7 @@ export function computeRpoTimes(
  * schedule.
  */
 function lastBackupInterval(indexed: Pick<ClusterSnapshots, 'newest'> | undefined): number {
-  const proven = [...(indexed?.newest.values() ?? [])].filter(({ proof }) => proof === 'proven');
-  const [before, last] = proven.slice(-2).map(({ time }) => Date.parse(time));
+  const verifiedSnapshots = [...(indexed?.newest.values() ?? [])].filter(({ proof }) => proof === 'proven');
+  const [before, last] = verifiedSnapshots.slice(-2).map(({ time }) => Date.parse(time));
   return before === undefined || last === undefined ? 0 : Math.max(0, last - before);
 }

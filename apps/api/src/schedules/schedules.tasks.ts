@@ -40,7 +40,7 @@ function runScheduler(
   let alarm: NodeJS.Timeout | undefined;
   const rounds = keepRunning({ name: 'schedules', log, everyMs: MINUTE_MS }, async (signal) => {
     clearTimeout(alarm);
-    const began = new Date();
+    const startedAt = new Date();
     await removeLegacySchedulers(context.queues.requests);
     const clusters = await clusterAccess.listAll();
     const failures = await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
@@ -49,7 +49,7 @@ function runScheduler(
       return startDueBackups(context, cluster).catch((error: unknown) => ({ error }));
     });
     const soonest = clusters.flatMap(({ schedule }) =>
-      schedule === undefined || schedule.paused ? [] : nextDueTimes(schedule, began, 1).map(Number),
+      schedule === undefined || schedule.paused ? [] : nextDueTimes(schedule, startedAt, 1).map(Number),
     );
     const waitMs = Math.min(...soonest) - Date.now();
     if (waitMs < MINUTE_MS && !signal.aborted) alarm = setTimeout(() => rounds.wake(), waitMs);

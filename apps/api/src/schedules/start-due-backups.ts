@@ -37,9 +37,9 @@ export interface SchedulerContext {
  * and a time that has just become due.
  */
 export function findDueTimes(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
-  const due = lastDueTime(schedule, now);
-  const missed = isLate(due, now) ? due : lastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
-  return (due > missed ? [missed, due] : [missed]).filter((time) => time >= since);
+  const dueTime = lastDueTime(schedule, now);
+  const missedTime = isLate(dueTime, now) ? dueTime : lastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
+  return (dueTime > missedTime ? [missedTime, dueTime] : [missedTime]).filter((time) => time >= since);
 }
 
 /**
@@ -55,9 +55,9 @@ export async function startDueBackups(
   const { name, store, schedule } = cluster;
   const queue = queues.backups.get(store);
   if (queue === undefined) return;
-  const known = await orRedisError(redis.client.hgetall(scheduleStateKey(redis, name)));
+  const scheduleState = await orRedisError(redis.client.hgetall(scheduleStateKey(redis, name)));
   if (schedule === undefined || schedule.paused) {
-    if (known.times !== NONE) await resetSchedule(redis, name);
+    if (scheduleState.times !== NONE) await resetSchedule(redis, name);
     return;
   }
 
@@ -69,26 +69,26 @@ export async function startDueBackups(
   const newestAt = newest === undefined ? undefined : new Date(newest.time);
   const times = scheduleFingerprint(schedule);
   let since = now;
-  if (known.times === times && known.since !== undefined) since = new Date(known.since);
+  if (scheduleState.times === times && scheduleState.since !== undefined) since = new Date(scheduleState.since);
   else {
     // Without state in Redis, the cluster is new or Redis lost its data. The store's newest snapshot then
     // shows what was missed.
-    if (known.times === undefined && !isSeen) return;
-    if (known.times === undefined) since = newestAt ?? now;
+    if (scheduleState.times === undefined && !isSeen) return;
+    if (scheduleState.times === undefined) since = newestAt ?? now;
     await saveScheduleState(redis, name, { times, since: since.toISOString() });
   }
 
-  const due = findDueTimes(schedule, since, now);
+  const dueTimes = findDueTimes(schedule, since, now);
   // A missed time stays undecided until the store is scanned, because another program may have made the
   // backup.
-  const open = due.filter((time) => isLate(time, now) && !isSeen);
-  for (const time of due) {
+  const open = dueTimes.filter((time) => isLate(time, now) && !isSeen);
+  for (const time of dueTimes) {
     const isMade = isLate(time, now) && newestAt !== undefined && newestAt >= time;
     if (!open.includes(time) && !isMade)
       await startScheduledBackup(context, queue, { ...cluster, schedule }, time, now);
   }
-  if (due.length === 0 || open.length > 0) return;
-  await saveScheduleState(redis, name, { times, since: new Date(due.at(-1)!.getTime() + 1).toISOString() });
+  if (dueTimes.length === 0 || open.length > 0) return;
+  await saveScheduleState(redis, name, { times, since: new Date(dueTimes.at(-1)!.getTime() + 1).toISOString() });
 }
 
 /**
@@ -99,24 +99,24 @@ export async function startScheduledBackup(
   { redis, metrics }: Pick<SchedulerContext, 'redis' | 'metrics'>,
   queue: BackupsQueue,
   cluster: RegisteredCluster & { readonly schedule: ClusterSchedule },
-  due: Date,
+  dueTime: Date,
   now: Date,
 ): Promise<Dispatched> {
   const { name, store, schedule } = cluster;
   const request = {
     version: 1,
-    request: scheduledRequestId(name, due),
+    request: scheduledRequestId(name, dueTime),
     cluster: name,
-    due: due.toISOString(),
+    due: dueTime.toISOString(),
   } as const;
-  if (!isLate(due, now)) {
+  if (!isLate(dueTime, now)) {
     const delayMs = jitterDelayMs(cluster, schedule);
     return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'schedule' }, { delayMs });
   }
   if ((await readRequestState(redis, request.request)) === undefined) {
     const reason = 'A scheduled backup was missed. Starting it now.';
-    const missed = { cluster: name, store, due: request.due, reason };
-    if ((await emitOnce(redis, 'schedule.missed', missed)) !== undefined) metrics.scheduleMissed.add(1);
+    const missedEvent = { cluster: name, store, due: request.due, reason };
+    if ((await emitOnce(redis, 'schedule.missed', missedEvent)) !== undefined) metrics.scheduleMissed.add(1);
   }
   return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'catch-up' });
 }
@@ -139,8 +139,8 @@ export async function repeatFailedBackup(
     });
 }
 
-function isLate(due: Date, now: Date): boolean {
-  return now.getTime() - due.getTime() > GRACE_MS;
+function isLate(dueTime: Date, now: Date): boolean {
+  return now.getTime() - dueTime.getTime() > GRACE_MS;
 }
 
 const KEEP_MS = 400 * 24 * 3600 * 1000;
@@ -154,14 +154,14 @@ export async function resetSchedule(redis: RedisHandle, name: string): Promise<v
   await saveScheduleState(redis, name, { times: NONE });
 }
 
-/** @param known `since`: earlier due times are handled, or belong to another schedule */
+/** @param scheduleState `since`: earlier due times are handled, or belong to another schedule */
 async function saveScheduleState(
   redis: RedisHandle,
   name: string,
-  known: { readonly times: string; readonly since?: string },
+  scheduleState: { readonly times: string; readonly since?: string },
 ): Promise<void> {
   const key = scheduleStateKey(redis, name);
-  await orRedisError(redis.client.hset(key, known));
+  await orRedisError(redis.client.hset(key, scheduleState));
   await orRedisError(redis.client.pexpire(key, KEEP_MS));
 }
 
@@ -194,8 +194,8 @@ export async function removeLegacySchedulers(requests: Queues['requests']): Prom
  * The deterministic request id (a version 8 UUID, RFC 9562) for a cluster's due time, so that all replicas
  * request the same backup.
  */
-export function scheduledRequestId(cluster: ClusterDefinition['name'], due: Date): string {
-  const digest = hash('sha256', `schedule ${due.toISOString()} ${cluster}`, 'buffer');
+export function scheduledRequestId(cluster: ClusterDefinition['name'], dueTime: Date): string {
+  const digest = hash('sha256', `schedule ${dueTime.toISOString()} ${cluster}`, 'buffer');
   digest[6] = (digest[6]! & 0x0f) | 0x80;
   digest[8] = (digest[8]! & 0x3f) | 0x80;
   const hex = digest.toString('hex', 0, 16);

@@ -45,24 +45,24 @@ export class DownloadService {
     request: Request,
     response: Response,
   ): Promise<void> {
-    const which = await this.restorePoints.resolve(caller, { ...query, snapshot }, response);
-    const found = await this.finder.find(caller, which.snapshot, which);
-    if (which.snapshot === LATEST) {
-      const { store, ring } = await this.boot.stores.open(found.store, 'read');
-      await requireUnambiguousName(await openSnapshot(store, ring, found.id, found.cluster));
+    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot }, response);
+    const foundSnapshot = await this.finder.find(caller, resolvedQuery.snapshot, resolvedQuery);
+    if (resolvedQuery.snapshot === LATEST) {
+      const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'read');
+      await requireUnambiguousName(await openSnapshot(store, ring, foundSnapshot.id, foundSnapshot.cluster));
     }
-    const gone = abortOnClose(response);
+    const disconnection = abortOnClose(response);
     const place = await this.readLimits.downloads
-      .take(tooManyDownloadsError, gone)
+      .take(tooManyDownloadsError, disconnection)
       .catch((error: unknown) => {
-        if (!gone.aborted) throw error;
+        if (!disconnection.aborted) throw error;
       });
     // The client has disconnected.
     if (place === undefined) return;
     try {
-      await requireThawed(this.boot, found);
+      await requireThawed(this.boot, foundSnapshot);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
-      await this.#sendFile(found, { ...which, prefix, place, gone }, request, response);
+      await this.#sendFile(foundSnapshot, { ...resolvedQuery, prefix, place, gone: disconnection }, request, response);
     } finally {
       place.free();
     }
@@ -74,14 +74,14 @@ export class DownloadService {
     snapshot: string,
     query: InputOf<typeof routes.countSnapshotKeys>['query'],
   ): Promise<z.infer<typeof keysPage>> {
-    const found = await this.finder.find(caller, snapshot, query);
-    const { id, cluster, store } = found;
+    const foundSnapshot = await this.finder.find(caller, snapshot, query);
+    const { id, cluster, store } = foundSnapshot;
     const counts = await this.#keyCounts.of(`${store}/${id}`, async (count) => {
       const { free } = await this.readLimits.downloads.take(tooManyDownloadsError);
       try {
-        await requireThawed(this.boot, found);
-        const opened = await this.boot.stores.open(store, 'decrypt');
-        return await count(await openSnapshot(opened.store, opened.ring, id, cluster));
+        await requireThawed(this.boot, foundSnapshot);
+        const openedStore = await this.boot.stores.open(store, 'decrypt');
+        return await count(await openSnapshot(openedStore.store, openedStore.ring, id, cluster));
       } finally {
         free();
       }
@@ -103,12 +103,12 @@ export class DownloadService {
   ): Promise<void> {
     const { config, stores } = this.boot;
     const { store, ring } = await stores.open(view.store, 'decrypt');
-    let opened: Awaited<ReturnType<typeof streamSnapshot>>;
+    let snapshotStream: Awaited<ReturnType<typeof streamSnapshot>>;
     try {
       const partOf =
-        prefix === undefined ? transform : (whole: OpenedSnapshot) => narrowToPrefix(whole, prefix, signal);
+        prefix === undefined ? transform : (baseSnapshot: OpenedSnapshot) => narrowToPrefix(baseSnapshot, prefix, signal);
       const options = { revision, bumpRevision, partOf };
-      opened = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
+      snapshotStream = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
     } catch (error) {
       if (signal.aborted) return;
       throw error;
@@ -117,20 +117,20 @@ export class DownloadService {
     try {
       response.status(200).set({
         'Content-Type': 'application/octet-stream',
-        'Content-Length': String(opened.size),
+        'Content-Length': String(snapshotStream.size),
         'Content-Disposition': `attachment; filename="${file}"`,
-        'X-Kloset-Status-Hash': opened.statusHash.toString(16),
+        'X-Kloset-Status-Hash': snapshotStream.statusHash.toString(16),
         'X-Kloset-Restore-Command': encodeHeaderValue(
-          await restoreCommand(opened, file, bumpRevision, signal),
+          await restoreCommand(snapshotStream, file, bumpRevision, signal),
         ),
       });
       if (request.method === 'HEAD') response.end();
       else {
-        const parts = streamThroughSpool(opened, {
+        const parts = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
           wanted: place.wanted,
           reserve: (bytes) => this.readLimits.spool.reserve(bytes),
-          onSpooled: () => void opened.close().then(place.free, place.free),
+          onSpooled: () => void snapshotStream.close().then(place.free, place.free),
         });
         await sendParts(response, parts);
       }
@@ -138,7 +138,7 @@ export class DownloadService {
       // The client has disconnected.
       if (!signal.aborted) throw error;
     } finally {
-      await opened.close();
+      await snapshotStream.close();
     }
   }
 }
@@ -184,8 +184,8 @@ function downloadFileName(
   { revision, prefix }: Pick<SendSnapshotOptions, 'revision' | 'prefix'>,
 ): string {
   const at = revision === undefined ? '' : `-at-${revision}`;
-  const below = prefix === undefined ? '' : `-below${sanitizeFileName(formatKey(latin1(prefix)))}`;
-  return `${sanitizeFileName(cluster)}-${id}${at}${below}.db`;
+  const prefixSuffix = prefix === undefined ? '' : `-below${sanitizeFileName(formatKey(latin1(prefix)))}`;
+  return `${sanitizeFileName(cluster)}-${id}${at}${prefixSuffix}.db`;
 }
 
 /** Reduces a name to characters that every file system accepts. */

@@ -17,14 +17,14 @@ export interface KeyCountCache {
 const MOST_HELD = 20;
 
 export function createKeyCountCache(): KeyCountCache {
-  const held = new LRUCache<string, Promise<KeyCounts>>({ max: MOST_HELD });
+  const countsCache = new LRUCache<string, Promise<KeyCounts>>({ max: MOST_HELD });
   return {
     of(snapshot, work) {
-      const known = held.get(snapshot);
-      if (known !== undefined) return known;
-      const counting = work((opened) => countKeys(opened));
-      held.set(snapshot, counting);
-      counting.catch(() => held.delete(snapshot));
+      const cachedCounts = countsCache.get(snapshot);
+      if (cachedCounts !== undefined) return cachedCounts;
+      const counting = work((openedSnapshot) => countKeys(openedSnapshot));
+      countsCache.set(snapshot, counting);
+      counting.catch(() => countsCache.delete(snapshot));
       return counting;
     },
   };

@@ -17,8 +17,8 @@ export class RestoreAccessService {
    * labels of the snapshot.
    */
   async find(caller: Principal, snapshot: string, scope: SnapshotScope): Promise<FoundSnapshot> {
-    const found = await this.#findUnregistered(caller, snapshot, scope);
-    return found ?? this.finder.find(caller, snapshot, scope);
+    const foundSnapshot = await this.#findUnregistered(caller, snapshot, scope);
+    return foundSnapshot ?? this.finder.find(caller, snapshot, scope);
   }
 
   async #findUnregistered(
@@ -29,10 +29,10 @@ export class RestoreAccessService {
     if (caller.clusters === undefined || scope.cluster === undefined) return undefined;
     await this.clusterAccess.listAll();
     if (this.clusterAccess.knowsLabels(scope.cluster)) return undefined;
-    const found = await this.finder.find(withoutClusterLimit(caller), snapshot, scope);
-    const { store, ring } = await this.boot.stores.open(found.store, 'read');
-    const { labels } = await readSummary(clusterByName(store, ring, found.cluster), found.id);
-    return maySeeCluster(caller, labels) ? found : undefined;
+    const foundSnapshot = await this.finder.find(withoutClusterLimit(caller), snapshot, scope);
+    const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'read');
+    const { labels } = await readSummary(clusterByName(store, ring, foundSnapshot.cluster), foundSnapshot.id);
+    return maySeeCluster(caller, labels) ? foundSnapshot : undefined;
   }
 }
 

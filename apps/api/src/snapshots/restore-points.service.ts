@@ -49,11 +49,11 @@ export class RestorePointsService {
     query: Query,
     response: Response,
   ): Promise<Omit<Query, 'time'>> {
-    const { time, ...which } = query;
-    if (time === undefined && (which.revision === undefined || which.snapshot !== LATEST)) return which;
+    const { time, ...scope } = query;
+    if (time === undefined && (scope.revision === undefined || scope.snapshot !== LATEST)) return scope;
     const { snapshot, store, revision, at } = await this.find(caller, query, abortOnClose(response));
     setRestorePointHeader(response, at);
-    return { ...which, snapshot, store, revision };
+    return { ...scope, snapshot, store, revision };
   }
 
   /**
@@ -66,7 +66,7 @@ export class RestorePointsService {
     query: RestorePointQuery,
     signal?: AbortSignal,
   ): Promise<RestorePoint & { readonly store: string }> {
-    return this.#lookUp(caller, query, (opened, request) => resolveRestorePoint(opened, request, signal));
+    return this.#lookUp(caller, query, (openedStore, request) => resolveRestorePoint(openedStore, request, signal));
   }
 
   /** Like {@link find}, for a restore: the result is the input of `planRestore`. */
@@ -76,34 +76,34 @@ export class RestorePointsService {
     options: Pick<RestoreRequest, 'allowIncomplete' | 'ignoresNewerWrites'>,
     signal?: AbortSignal,
   ): Promise<SelectedPoint & { readonly store: string }> {
-    return this.#lookUp(caller, query, (opened, request) =>
-      selectRestorePoint(opened, { ...request, ...options, isCommandLine: false }, signal),
+    return this.#lookUp(caller, query, (openedStore, request) =>
+      selectRestorePoint(openedStore, { ...request, ...options, isCommandLine: false }, signal),
     );
   }
 
   async #lookUp<Point>(
     caller: Principal,
     query: RestorePointQuery,
-    resolve: (opened: OpenedStore, request: RestoreRequest) => Promise<Point>,
+    resolve: (openedStore: OpenedStore, request: RestoreRequest) => Promise<Point>,
   ): Promise<Point & { readonly store: string }> {
     const { snapshot, revision, time } = query;
     rejectRevisionWithTime(revision, time);
-    const found = await this.finder.find(caller, snapshot, query);
-    const opened = await this.boot.stores.open(
-      found.store,
-      this.boot.stores.can(found.store, 'decrypt') ? 'decrypt' : 'read',
+    const foundSnapshot = await this.finder.find(caller, snapshot, query);
+    const openedStore = await this.boot.stores.open(
+      foundSnapshot.store,
+      this.boot.stores.can(foundSnapshot.store, 'decrypt') ? 'decrypt' : 'read',
     );
     const request = {
-      reference: snapshot === LATEST ? LATEST : found.id,
-      cluster: found.cluster,
+      reference: snapshot === LATEST ? LATEST : foundSnapshot.id,
+      cluster: foundSnapshot.cluster,
       revision,
       time,
     };
     const { free } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
-      return { ...(await resolve(opened, request)), store: found.store };
+      return { ...(await resolve(openedStore, request)), store: foundSnapshot.store };
     } catch (error) {
-      if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, found);
+      if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, foundSnapshot);
       throw error;
     } finally {
       free();
@@ -111,14 +111,14 @@ export class RestorePointsService {
   }
 
   /** Reads the restore points of a cluster. It needs no owner key. */
-  async readCatalog(which: {
+  async readCatalog(scope: {
     readonly cluster: string;
     readonly store: string;
   }): Promise<RestorePointCatalog> {
-    const { store, ring } = await this.boot.stores.open(which.store, 'read');
+    const { store, ring } = await this.boot.stores.open(scope.store, 'read');
     const { free } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
-      return await readRestorePoints(clusterByName(store, ring, which.cluster));
+      return await readRestorePoints(clusterByName(store, ring, scope.cluster));
     } finally {
       free();
     }

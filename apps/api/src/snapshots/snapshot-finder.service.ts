@@ -52,24 +52,24 @@ export class SnapshotFinderService {
     if (id === LATEST && cluster === undefined) throw clusterRequiredError();
     if (principal.clusters !== undefined) await this.clusterAccess.listAll();
     // `latest` is never answered from the index alone, because the index may be out of date.
-    const which = { cluster, store };
-    let known = id === LATEST ? undefined : findInIndex(this.storeIndex, id, which);
-    if (known === undefined && id !== LATEST) {
-      await this.indexRefresh.indexReportedSnapshots(which);
-      known = findInIndex(this.storeIndex, id, which);
+    const scope = { cluster, store };
+    let indexedSnapshot = id === LATEST ? undefined : findInIndex(this.storeIndex, id, scope);
+    if (indexedSnapshot === undefined && id !== LATEST) {
+      await this.indexRefresh.indexReportedSnapshots(scope);
+      indexedSnapshot = findInIndex(this.storeIndex, id, scope);
     }
-    const unseen =
-      known === undefined
+    const unscannedStores =
+      indexedSnapshot === undefined
         ? await findUnscannedStores(this.storeIndex, (name) => store === undefined || name === store)
         : [];
-    const found = known ?? (await rescanAndFind(this.storeIndex, id, which));
-    const isVisible = found !== undefined && this.clusterAccess.maySee(principal, found.cluster);
+    const foundSnapshot = indexedSnapshot ?? (await rescanAndFind(this.storeIndex, id, scope));
+    const isVisible = foundSnapshot !== undefined && this.clusterAccess.maySee(principal, foundSnapshot.cluster);
     // If the cluster's own store was never scanned, the latest snapshot in another store may be an old copy.
-    const blind = isVisible
-      ? await findUnscannedHomeStore(this.clusterAccess, id === LATEST ? cluster : undefined, unseen)
-      : unseen[0];
-    if (blind !== undefined) throw unscannedStoreError(blind);
-    const result = isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(found) : found;
+    const blockingStore = isVisible
+      ? await findUnscannedHomeStore(this.clusterAccess, id === LATEST ? cluster : undefined, unscannedStores)
+      : unscannedStores[0];
+    if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
+    const result = isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(foundSnapshot) : foundSnapshot;
     if (isVisible && result !== undefined) return result;
     throw new KlosetStoreError(
       'snapshot.not-found',
@@ -96,36 +96,36 @@ function findInIndex(
   id: string,
   { cluster, store }: SnapshotScope,
 ): FoundSnapshot | undefined {
-  let found: FoundSnapshot | undefined;
+  let foundSnapshot: FoundSnapshot | undefined;
   let holder: ClusterSnapshots | undefined;
   const states = storeIndex.all().filter(({ name }) => store === undefined || name === store);
   for (const state of [
     ...states.filter(({ error }) => error === undefined),
     ...states.filter(({ error }) => error !== undefined),
   ]) {
-    for (const held of state.contents.values()) {
-      if (cluster !== undefined && held.cluster !== cluster) continue;
-      if (hasSnapshot(held, id)) return { id, cluster: held.cluster, store: state.name };
+    for (const indexedCluster of state.contents.values()) {
+      if (cluster !== undefined && indexedCluster.cluster !== cluster) continue;
+      if (hasSnapshot(indexedCluster, id)) return { id, cluster: indexedCluster.cluster, store: state.name };
       if (id !== LATEST) continue;
-      const { latest } = held;
-      if (latest === undefined || !isNewer(latest, held, found, holder)) continue;
-      found = latest;
-      holder = held;
+      const { latest } = indexedCluster;
+      if (latest === undefined || !isNewer(latest, indexedCluster, foundSnapshot, holder)) continue;
+      foundSnapshot = latest;
+      holder = indexedCluster;
     }
   }
-  return found;
+  return foundSnapshot;
 }
 
 /** Ids sort by time; but a store that has both, and has another one as its latest, knows of a wrong clock. */
 function isNewer(
   { id }: FoundSnapshot,
-  held: ClusterSnapshots,
-  found: FoundSnapshot | undefined,
+  indexedCluster: ClusterSnapshots,
+  foundSnapshot: FoundSnapshot | undefined,
   holder: ClusterSnapshots | undefined,
 ): boolean {
-  if (found === undefined || holder === undefined) return true;
-  if (id === found.id || includesSorted(holder.ids, id)) return false;
-  return includesSorted(held.ids, found.id) || id > found.id;
+  if (foundSnapshot === undefined || holder === undefined) return true;
+  if (id === foundSnapshot.id || includesSorted(holder.ids, id)) return false;
+  return includesSorted(indexedCluster.ids, foundSnapshot.id) || id > foundSnapshot.id;
 }
 
 function clusterRequiredError(): ApiError {
@@ -138,17 +138,17 @@ function clusterRequiredError(): ApiError {
 async function rescanAndFind(
   storeIndex: StoreIndexService,
   id: string,
-  which: SnapshotScope,
+  scope: SnapshotScope,
 ): Promise<FoundSnapshot | undefined> {
-  const { cluster, store } = which;
-  const looks = storeIndex
+  const { cluster, store } = scope;
+  const scans = storeIndex
     .all()
     .filter(({ name, scannedAt }) => scannedAt !== undefined && (store === undefined || name === store))
     .map(({ name }) =>
       cluster === undefined ? storeIndex.find(name, id) : storeIndex.scanCluster(name, cluster),
     );
-  await waitForAllWithTimeout(looks, TIMEOUT_MS);
-  return findInIndex(storeIndex, id, which);
+  await waitForAllWithTimeout(scans, TIMEOUT_MS);
+  return findInIndex(storeIndex, id, scope);
 }
 
 /** The cold-storage state of a snapshot's chunks. It needs no owner key. */

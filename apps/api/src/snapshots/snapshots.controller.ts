@@ -43,8 +43,8 @@ export class SnapshotsController {
     @Input() { params, query }: InputOf<typeof routes.readSnapshot>,
     @Caller() caller: Principal,
   ): Promise<Answer<SnapshotDetail>> {
-    const found = await this.access.find(caller, params.snapshot, query);
-    return ok(await this.snapshots.read(found));
+    const foundSnapshot = await this.access.find(caller, params.snapshot, query);
+    return ok(await this.snapshots.read(foundSnapshot));
   }
 
   @Operation(routes.retryCopy)
@@ -52,8 +52,8 @@ export class SnapshotsController {
     @Input() { params, query }: InputOf<typeof routes.retryCopy>,
     @Caller() caller: Principal,
   ): Promise<Answer<CopyView>> {
-    const found = await this.finder.find(caller, params.snapshot, query);
-    return accepted(await this.copies.retry(found, params.store));
+    const foundSnapshot = await this.finder.find(caller, params.snapshot, query);
+    return accepted(await this.copies.retry(foundSnapshot, params.store));
   }
 
   @Operation(routes.downloadSnapshot)

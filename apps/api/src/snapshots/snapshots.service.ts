@@ -48,7 +48,7 @@ export class SnapshotsService {
   async list(principal: Principal, query: Query): Promise<SnapshotPage> {
     const { cluster, store, since, until, cursor, limit } = query;
     if (principal.clusters !== undefined) await this.clusterAccess.listAll();
-    const unseen = await findUnscannedStores(
+    const unscannedStores = await findUnscannedStores(
       this.storeIndex,
       (name) => store === undefined || name === store,
     );
@@ -60,14 +60,14 @@ export class SnapshotsService {
     });
     const page = await readPage(this.boot, snapshots, createRecordFilter(query), limit);
     const isNothing = page.items.length === 0 && page.next === undefined && cursor === undefined;
-    const blind = isNothing ? unseen[0] : await findUnscannedHomeStore(this.clusterAccess, cluster, unseen);
-    if (blind !== undefined) throw unscannedStoreError(blind);
+    const blockingStore = isNothing ? unscannedStores[0] : await findUnscannedHomeStore(this.clusterAccess, cluster, unscannedStores);
+    if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
     const items = await Promise.all(page.items.map((view) => this.copies.addCopyStates(view)));
-    if (unseen.length === 0) return { ...page, items };
+    if (unscannedStores.length === 0) return { ...page, items };
     return {
       ...page,
       items,
-      unreachable: unseen.map((state) => ({ store: state.name, ...describeStoreError(state) })),
+      unreachable: unscannedStores.map((state) => ({ store: state.name, ...describeStoreError(state) })),
     };
   }
 
@@ -83,15 +83,15 @@ export class SnapshotsService {
   #selectClusters(principal: Principal, { cluster, store }: Query): IndexedCluster[] {
     const states = this.storeIndex.all().filter(({ name }) => store === undefined || name === store);
     const homes = new Map(this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]));
-    const listOriginalCopies = (name: string, folder: string, held: ClusterSnapshots): ClusterSnapshots[] =>
+    const listOriginalCopies = (name: string, folder: string, indexedCluster: ClusterSnapshots): ClusterSnapshots[] =>
       states
         .filter((state) =>
-          holdsOriginal(this.boot.config, { store: state.name, other: name, home: homes.get(held.cluster) }),
+          holdsOriginal(this.boot.config, { store: state.name, other: name, home: homes.get(indexedCluster.cluster) }),
         )
         .flatMap(({ contents }) => contents.get(folder) ?? []);
     return states
       .flatMap(({ name, contents }) =>
-        Array.from(contents, ([folder, held]) => ({ store: name, folder, held })),
+        Array.from(contents, ([folder, indexedCluster]) => ({ store: name, folder, held: indexedCluster })),
       )
       .filter(
         ({ held }) =>
@@ -138,40 +138,40 @@ async function readPage(
   const items: SnapshotView[] = [];
   const atOnce = Math.max(READ_AT_ONCE, limit + 1);
   let last: ListedSnapshot | undefined;
-  let read = 0;
-  while (read < MOST_READ) {
-    const some = takeUpTo(snapshots, atOnce);
-    const views = await Promise.all(some.map((each) => loadSnapshotView(boot, each)));
+  let recordsRead = 0;
+  while (recordsRead < MOST_READ) {
+    const batch = takeUpTo(snapshots, atOnce);
+    const views = await Promise.all(batch.map((each) => loadSnapshotView(boot, each)));
     for (const [at, view] of views.entries()) {
       if (view !== undefined && isWanted(view)) {
         if (items.length === limit) return { items, next: encodeCursor(listSortKey(last!)) };
         items.push(view);
       }
-      last = some[at];
+      last = batch[at];
     }
-    if (some.length < atOnce) return { items };
-    read += some.filter(({ id, part }) => !part.held.newest.has(id)).length;
+    if (batch.length < atOnce) return { items };
+    recordsRead += batch.filter(({ id, part }) => !part.held.newest.has(id)).length;
   }
   return { items, next: encodeCursor(listSortKey(last!)) };
 }
 
-function takeUpTo<Item>(items: Iterator<Item>, most: number): Item[] {
-  const taken: Item[] = [];
-  while (taken.length < most) {
+function takeUpTo<Item>(items: Iterator<Item>, maxItems: number): Item[] {
+  const takenItems: Item[] = [];
+  while (takenItems.length < maxItems) {
     const step = items.next();
     if (step.done === true) break;
-    taken.push(step.value);
+    takenItems.push(step.value);
   }
-  return taken;
+  return takenItems;
 }
 
 async function loadSnapshotView(
   { stores }: Pick<Boot, 'stores'>,
   { id, part: { store, folder, held } }: ListedSnapshot,
 ): Promise<SnapshotView | undefined> {
-  const read = async (): Promise<SnapshotView | undefined> =>
+  const readView = async (): Promise<SnapshotView | undefined> =>
     readSnapshotView(await stores.open(store, 'read'), folder, id);
-  return held.newest.get(id) ?? (await withTimeout(read(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)));
+  return held.newest.get(id) ?? (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)));
 }
 
 /** One cluster's part of a store. */
@@ -218,7 +218,7 @@ export function* mergeNewestFirst(
     if (front.key === '') return;
     const { part } = front;
     const id = part.held.ids[front.to]!;
-    if (part.originals?.some((held) => hasSnapshot(held, id)) !== true) yield { id, part };
+    if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true) yield { id, part };
     advanceCursor(front);
   }
 }

@@ -71,9 +71,9 @@ export class IndexRefreshService {
       arrivals.length === 1
         ? this.#storeIndex.addSnapshot(store, arrivals[0]!)
         : this.#storeIndex.scanCluster(store, cluster);
-    const running = this.#scans.get(name) ?? startIndexing().finally(() => this.#scans.delete(name));
-    this.#scans.set(name, running);
-    return running;
+    const runningScan = this.#scans.get(name) ?? startIndexing().finally(() => this.#scans.delete(name));
+    this.#scans.set(name, runningScan);
+    return runningScan;
   }
 
   /** Unavailable stores are left out. They are scanned completely when they are back. */
@@ -84,28 +84,28 @@ export class IndexRefreshService {
       .filter(({ name }) => store === undefined || name === store);
   }
 
-  async #indexReportedInStore(state: StoreState, wanted: string | undefined): Promise<void> {
-    const arrived = await this.#redisMonitor.runIfAvailable(() => recentArrivals(this.#redis, state.name));
-    const missed = arrived.filter(
-      (arrival) => (wanted === undefined || arrival.cluster === wanted) && !isIndexed(state, arrival),
+  async #indexReportedInStore(state: StoreState, requestedCluster: string | undefined): Promise<void> {
+    const arrivals = await this.#redisMonitor.runIfAvailable(() => recentArrivals(this.#redis, state.name));
+    const unindexedArrivals = arrivals.filter(
+      (arrival) => (requestedCluster === undefined || arrival.cluster === requestedCluster) && !isIndexed(state, arrival),
     );
-    const ofClusters = Map.groupBy(missed, ({ cluster }) => cluster);
-    await Promise.all([...ofClusters.values()].map((its) => this.#indexArrivals(state.name, its)));
+    const ofClusters = Map.groupBy(unindexedArrivals, ({ cluster }) => cluster);
+    await Promise.all([...ofClusters.values()].map((clusterArrivals) => this.#indexArrivals(state.name, clusterArrivals)));
   }
 
   async #rescanIfStale({ name, contents }: StoreState, cluster: string): Promise<void> {
-    const held = findIndexedCluster(contents, cluster);
-    const asked = `${name} ${cluster}`;
-    if (held === undefined || performance.now() - held.scanStartedAt < FRESH_MS || this.#askedFor.has(asked))
+    const indexedCluster = findIndexedCluster(contents, cluster);
+    const requestKey = `${name} ${cluster}`;
+    if (indexedCluster === undefined || performance.now() - indexedCluster.scanStartedAt < FRESH_MS || this.#askedFor.has(requestKey))
       return;
-    this.#askedFor.set(asked, true);
+    this.#askedFor.set(requestKey, true);
     await this.#storeIndex.scanCluster(name, cluster);
   }
 }
 
 function isIndexed({ contents }: StoreState, { cluster, snapshot }: RecentArrival): boolean {
   return [...contents.values()].some(
-    (held) => held.cluster === cluster && includesSorted(held.ids, snapshot),
+    (indexedCluster) => indexedCluster.cluster === cluster && includesSorted(indexedCluster.ids, snapshot),
   );
 }
 
@@ -125,11 +125,11 @@ export async function findUnscannedStores(
 ): Promise<readonly StoreState[]> {
   const listUnscanned = (): StoreState[] =>
     storeIndex.all().filter(({ name, scannedAt }) => scannedAt === undefined && isMeant(name));
-  const stale = listUnscanned().filter(
+  const staleStores = listUnscanned().filter(
     ({ checkedAt }) => checkedAt === undefined || Date.now() - checkedAt.getTime() > LOOK_AGAIN_MS,
   );
   await waitForAllWithTimeout(
-    stale.map(({ name }) => storeIndex.scan(name, NEVER)),
+    staleStores.map(({ name }) => storeIndex.scan(name, NEVER)),
     LOOK_AGAIN_MS,
   );
   return listUnscanned();
@@ -139,11 +139,11 @@ export async function findUnscannedStores(
 export async function findUnscannedHomeStore(
   clusterAccess: { listAll(): Promise<readonly { readonly name: string; readonly store: string }[]> },
   cluster: string | undefined,
-  unseen: readonly StoreState[],
+  unscannedStores: readonly StoreState[],
 ): Promise<StoreState | undefined> {
-  if (cluster === undefined || unseen.length === 0) return undefined;
+  if (cluster === undefined || unscannedStores.length === 0) return undefined;
   const home = (await clusterAccess.listAll()).find(({ name }) => name === cluster)?.store;
-  return unseen.find(({ name }) => name === home);
+  return unscannedStores.find(({ name }) => name === home);
 }
 
 /** The error for a request that needs a store that has never been scanned. */

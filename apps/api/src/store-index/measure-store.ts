@@ -46,11 +46,11 @@ const READS_AT_ONCE = 8;
  * does not detect corruption, which is the job of `check`.
  */
 export async function measureStore(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   snapshots: readonly SnapshotLocation[],
   signal: AbortSignal,
 ): Promise<StoreMeasures> {
-  const { store, ring } = opened;
+  const { store, ring } = openedStore;
   const folders = new Map<string, { objects: number; kept: number }>();
   const ids = new Map<string, Hash>();
   const configurations = createHash('sha256');
@@ -58,7 +58,7 @@ export async function measureStore(
   const hasLocks = await usesLocks(store);
   const withChangeLog = new Set<string>();
   // Read the records before listing, so that every object they need already existed when the listing began.
-  const needed = await listNeededObjects(opened, snapshots, signal);
+  const neededObjects = await listNeededObjects(openedStore, snapshots, signal);
   const prefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
   for await (const { name, size } of store.storage.list(prefix, { signal })) {
     const { cluster, kind, id } = parseObjectName(name);
@@ -67,7 +67,7 @@ export async function measureStore(
     requireMemoryForNames(folders.size, store.storage.url);
     sums.objects++;
     sums.kept += size;
-    if (needed.get(name)?.size === size) needed.delete(name);
+    if (neededObjects.get(name)?.size === size) neededObjects.delete(name);
     if (kind === 'config') configurations.update(name);
     if (kind === 'followed') withChangeLog.add(cluster);
     if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete') needsCatalog.add(cluster);
@@ -76,8 +76,8 @@ export async function measureStore(
     const digest = ids.get(cluster) ?? createHash('sha256');
     ids.set(cluster, digest.update(id));
   }
-  await dropReplacedObjects(store, needed);
-  const incomplete = [...new Set([...needed.values()].map(({ by }) => by))];
+  await dropReplacedObjects(store, neededObjects);
+  const incomplete = [...new Set([...neededObjects.values()].map(({ by }) => by))];
   const findings = await mapConcurrently(needsCatalog, READS_AT_ONCE, async (folder) => {
     signal.throwIfAborted();
     return [
@@ -96,13 +96,13 @@ export async function measureStore(
 }
 
 /** Removes the missing objects for which `etcd-kloset repair` has written a replacement object. */
-async function dropReplacedObjects(store: OpenedStore['store'], needed: Map<string, Needed>): Promise<void> {
-  for (const folder of new Set([...needed.values()].map(({ by }) => by.folder))) {
-    const needs = [...needed.keys()].map((name) => ({ digest: parseObjectName(name).id }));
-    const standIns = await readUnverifiedReplacements({ store, id: folder }, undefined, { needs });
-    for (const digest of standIns.keys()) {
-      needed.delete(chunkName(folder, digest));
-      needed.delete(tableName(folder, digest));
+async function dropReplacedObjects(store: OpenedStore['store'], neededObjects: Map<string, NeededObject>): Promise<void> {
+  for (const folder of new Set([...neededObjects.values()].map(({ by }) => by.folder))) {
+    const neededDigests = [...neededObjects.keys()].map((name) => ({ digest: parseObjectName(name).id }));
+    const replacements = await readUnverifiedReplacements({ store, id: folder }, undefined, { needs: neededDigests });
+    for (const digest of replacements.keys()) {
+      neededObjects.delete(chunkName(folder, digest));
+      neededObjects.delete(tableName(folder, digest));
     }
   }
 }
@@ -117,7 +117,7 @@ export function digestOfIds(ids: readonly string[]): string {
 /** An array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key. */
 const digests = new WeakMap<readonly string[], string>();
 
-interface Needed {
+interface NeededObject {
   readonly size: number;
   readonly by: SnapshotLocation;
 }
@@ -127,19 +127,19 @@ async function listNeededObjects(
   { store, ring }: OpenedStore,
   snapshots: readonly SnapshotLocation[],
   signal: AbortSignal,
-): Promise<Map<string, Needed>> {
-  const needed = new Map<string, Needed>();
-  await mapConcurrently(snapshots, READS_AT_ONCE, async (by) => {
+): Promise<Map<string, NeededObject>> {
+  const neededObjects = new Map<string, NeededObject>();
+  await mapConcurrently(snapshots, READS_AT_ONCE, async (location) => {
     signal.throwIfAborted();
     try {
-      const { needs } = await readPlainRecord(clusterById(store, ring, by.folder), by.id);
+      const { needs } = await readPlainRecord(clusterById(store, ring, location.folder), location.id);
       for (const { kind, digest, size } of needs) {
-        needed.set((kind === 'chunk' ? chunkName : tableName)(by.folder, digest), { size, by });
+        neededObjects.set((kind === 'chunk' ? chunkName : tableName)(location.folder, digest), { size, by: location });
       }
     } catch (error) {
       // The record was removed or is unreadable, which the next scan reports.
       if (!(error instanceof KlosetStoreError)) throw error;
     }
   });
-  return needed;
+  return neededObjects;
 }

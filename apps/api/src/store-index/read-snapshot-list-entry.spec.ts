@@ -9,8 +9,8 @@ let store: TestStore;
 beforeEach(async () => (store = await makeTestStore()));
 afterEach(() => store.remove());
 
-async function sampleView(said: Omit<MadeUpSnapshot, 'time'>) {
-  const [id] = await putRecords(store, 'a', [{ time: new Date(0), ...said }]);
+async function sampleView(overrides: Omit<MadeUpSnapshot, 'time'>) {
+  const [id] = await putRecords(store, 'a', [{ time: new Date(0), ...overrides }]);
   const { url, writerKeyFile } = store;
   const stores = createStorePool({
     stores: configurationFrom({ stores: { main: { url, writerKeyFile } } }).stores,
@@ -23,8 +23,8 @@ async function sampleView(said: Omit<MadeUpSnapshot, 'time'>) {
 
 describe('the list view of a snapshot', () => {
   it('has the fields of its record', async () => {
-    const said = { labels: { by: 'x' }, warnings: Array<string>(100).fill('a member is behind the others') };
-    expect(await sampleView(said)).toMatchObject(said);
+    const overrides = { labels: { by: 'x' }, warnings: Array<string>(100).fill('a member is behind the others') };
+    expect(await sampleView(overrides)).toMatchObject(overrides);
   });
 
   it('names each alarm of etcd once', async () => {
@@ -34,8 +34,8 @@ describe('the list view of a snapshot', () => {
   });
 
   it('shows an incomplete file, which does not become the latest snapshot', async () => {
-    const said = { opaqueReason: 'bbolt.truncated: it ends too soon' };
-    expect(getOrderingFields((await sampleView(said))!)).toMatchObject(said);
+    const overrides = { opaqueReason: 'bbolt.truncated: it ends too soon' };
+    expect(getOrderingFields((await sampleView(overrides))!)).toMatchObject(overrides);
   });
 
   it('marks a snapshot that was made with a rotated key as unverified', async () => {
@@ -66,8 +66,8 @@ describe('the list view of a snapshot', () => {
     { warnings: ['x'.repeat(5_000_000)] },
     { warnings: Array<string>(100_000).fill('') },
     { labels: { x: 'y'.repeat(5_000_000) } },
-  ])('stays small however large the record is', async (said) => {
-    const view = await sampleView(said);
+  ])('stays small however large the record is', async (overrides) => {
+    const view = await sampleView(overrides);
     expect(view).toMatchObject({ cluster: 'a', proof: 'proven', warnings: [expect.any(String)] });
     expect(JSON.stringify([view, getOrderingFields(view!)]).length).toBeLessThan(2000);
   });

@@ -16,10 +16,10 @@ import { type OpenedStore } from '@etcd-kloset/platform';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 
 /** For each view, the fields that order snapshots and that the API does not return. */
-const dated = new WeakMap<SnapshotView, DatedSnapshot>();
+const orderingFieldsByView = new WeakMap<SnapshotView, DatedSnapshot>();
 
 export function getOrderingFields(view: SnapshotView): DatedSnapshot | undefined {
-  return dated.get(view);
+  return orderingFieldsByView.get(view);
 }
 
 const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
@@ -50,18 +50,18 @@ export async function readSnapshotView(
   try {
     const { summary, epoch } = await readSummaryAndEpoch(clusterById(store, ring, folder), id);
     const isMadeLate = arrivedAfterEpochEnd(ring, epoch, timeOfId(id));
-    const whole = isMadeLate
+    const fullView = isMadeLate
       ? { ...toSnapshotView(summary, config.name), ...ROTATED_KEY_VERDICT }
       : toSnapshotView(summary, config.name);
     const { source, revision, parent, copiedFrom, etcd, opaqueReason } = summary;
     const whenMade = { source, revision, parent, copiedFrom, etcd, opaqueReason };
     const facts = toSnapshotEvidence(summary);
-    if (fitsSizeLimit([whole, whenMade, facts])) {
-      evidence.set(whole, facts);
-      dated.set(whole, whenMade);
-      return whole;
+    if (fitsSizeLimit([fullView, whenMade, facts])) {
+      evidence.set(fullView, facts);
+      orderingFieldsByView.set(fullView, whenMade);
+      return fullView;
     }
-    const view = { ...whole, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };
+    const view = { ...fullView, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };
     return fitsSizeLimit(view) ? view : undefined;
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
@@ -72,8 +72,8 @@ export async function readSnapshotView(
 /** Without a limit, the holder of one cluster's key could exhaust the API's memory with huge records. */
 const TOO_LONG = 'The labels and warnings are too long for a list. Get the snapshot by its id to see them.';
 
-function fitsSizeLimit(held: unknown): boolean {
-  return JSON.stringify(held).length <= MOST_CHARACTERS;
+function fitsSizeLimit(value: unknown): boolean {
+  return JSON.stringify(value).length <= MOST_CHARACTERS;
 }
 
 function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
@@ -103,17 +103,17 @@ function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
  * error.
  */
 export async function resolveLatestView(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   folder: string,
   { ids, newest }: { readonly ids: readonly string[]; readonly newest: ReadonlyMap<string, SnapshotView> },
 ): Promise<SnapshotView | undefined> {
   const [oldestHeld] = newest.keys();
   if (oldestHeld === undefined) return undefined;
-  const { store, ring } = opened;
+  const { store, ring } = openedStore;
   const readOrderingFields = async (id: string): Promise<DatedSnapshot | undefined> => {
     const view = newest.get(id);
-    const dated = view && getOrderingFields(view);
-    if (dated !== undefined) return dated;
+    const orderingFields = view && getOrderingFields(view);
+    if (orderingFields !== undefined) return orderingFields;
     try {
       return await readSummary(clusterById(store, ring, folder), id);
     } catch (error) {
@@ -126,7 +126,7 @@ export async function resolveLatestView(
     read: readOrderingFields,
     now: () => store.storage.now().catch(() => new Date()),
   });
-  return latest && (newest.get(latest.id) ?? (await readSnapshotView(opened, folder, latest.id)));
+  return latest && (newest.get(latest.id) ?? (await readSnapshotView(openedStore, folder, latest.id)));
 }
 
 /** Reads a snapshot's summary, and marks it as unverified if it was made with a key that had been rotated. */

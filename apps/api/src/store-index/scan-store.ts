@@ -27,20 +27,20 @@ interface StoreScan {
  * @param choose selects the folders to scan; the others keep their state
  */
 export async function scanStore(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   before: StoreContents,
   choose: (folders: readonly string[]) => readonly string[],
   signal: AbortSignal,
 ): Promise<StoreScan> {
-  const { store, ring } = opened;
+  const { store, ring } = openedStore;
   const folders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-  const looks = await mapConcurrently(choose(folders), FOLDERS_AT_ONCE, async (folder) => {
-    const held = before.get(folder);
+  const scans = await mapConcurrently(choose(folders), FOLDERS_AT_ONCE, async (folder) => {
+    const previousScan = before.get(folder);
     // Changes among the older snapshots are detected when the store is measured.
-    const believed = held === undefined ? [] : olderIds(held);
-    return [folder, await scanFolder(opened, folder, held, believed, signal)] as const;
+    const knownOlderIds = previousScan === undefined ? [] : olderIds(previousScan);
+    return [folder, await scanFolder(openedStore, folder, previousScan, knownOlderIds, signal)] as const;
   });
-  const now = new Map([...before, ...looks]);
+  const now = new Map([...before, ...scans]);
   const hasSnapshots = (folder: string): boolean => (now.get(folder)?.ids.length ?? 0) > 0;
   return {
     found: new Map(folders.filter(hasSnapshots).map((folder) => [folder, now.get(folder)!])),
@@ -50,18 +50,18 @@ export async function scanStore(
   };
 }
 
-/** Scans one cluster folder. @param believed the oldest known ids, which are not listed again */
+/** Scans one cluster folder. @param knownOlderIds the oldest known ids, which are not listed again */
 export async function scanFolder(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   folder: string,
   before: FolderScan | undefined,
-  believed: readonly string[],
+  knownOlderIds: readonly string[],
   signal: AbortSignal,
 ): Promise<FolderScan> {
   const scanStartedAt = performance.now();
-  const arrived = await listRecords(opened, folder, believed.at(-1), signal);
-  const ids = [...believed, ...arrived.keys()];
-  const newest = await readNewestRecords(opened, folder, ids, before?.newest, signal);
+  const arrivalTimes = await listRecords(openedStore, folder, knownOlderIds.at(-1), signal);
+  const ids = [...knownOlderIds, ...arrivalTimes.keys()];
+  const newest = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
   const [first] = newest.values();
   const lastProven = [before?.lastProven, ...newest.values()].findLast((view) => view?.proof === 'proven');
   return {
@@ -69,11 +69,11 @@ export async function scanFolder(
     cluster: first?.cluster ?? folder,
     ids,
     newest,
-    latest: await resolveLatestView(opened, folder, { ids, newest }),
+    latest: await resolveLatestView(openedStore, folder, { ids, newest }),
     lastProven: lastProven !== undefined && includesSorted(ids, lastProven.id) ? lastProven : undefined,
-    arrived: new Map([...arrived].filter(([id]) => newest.has(id))),
+    arrived: new Map([...arrivalTimes].filter(([id]) => newest.has(id))),
     scanStartedAt,
-    listedAt: believed.length === 0 ? scanStartedAt : before!.listedAt,
+    listedAt: knownOlderIds.length === 0 ? scanStartedAt : before!.listedAt,
   };
 }
 
@@ -84,17 +84,17 @@ export async function scanFolder(
  * @returns false if a listing is needed, because the record is unreadable or older than the indexed ones
  */
 export async function indexReportedSnapshot(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   folder: string,
   { snapshot, at }: Pick<RecentArrival, 'snapshot' | 'at'>,
-  held: () => FolderScan | undefined,
+  getCurrentScan: () => FolderScan | undefined,
   keep: (look: FolderScan) => void,
 ): Promise<boolean> {
   // Bypass the cache, which cannot show that the store has the record.
-  const alone = { ...opened, store: { ...opened.store, cache: undefined } };
-  const view = SNAPSHOT_ID.test(snapshot) ? await readSnapshotView(alone, folder, snapshot) : undefined;
+  const uncachedStore = { ...openedStore, store: { ...openedStore.store, cache: undefined } };
+  const view = SNAPSHOT_ID.test(snapshot) ? await readSnapshotView(uncachedStore, folder, snapshot) : undefined;
   for (;;) {
-    const before = held();
+    const before = getCurrentScan();
     const [oldest] = before?.newest.keys() ?? [];
     if (view === undefined || before === undefined || oldest === undefined || snapshot < oldest) return false;
     if (includesSorted(before.ids, snapshot)) return true;
@@ -104,12 +104,12 @@ export async function indexReportedSnapshot(
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .slice(-NEWEST_INDEXED),
     );
-    const latest = await resolveLatestView(opened, folder, { ids, newest });
-    const arrived = new Map([...before.arrived, [snapshot, at] as const].filter(([id]) => newest.has(id)));
+    const latest = await resolveLatestView(openedStore, folder, { ids, newest });
+    const arrivalTimes = new Map([...before.arrived, [snapshot, at] as const].filter(([id]) => newest.has(id)));
     const lastProven = [before.lastProven, ...newest.values()].findLast((each) => each?.proof === 'proven');
     // Start over if the folder's state changed during the await.
-    if (held() !== before) continue;
-    keep({ ...before, ids, newest, latest, arrived, lastProven });
+    if (getCurrentScan() !== before) continue;
+    keep({ ...before, ids, newest, latest, arrived: arrivalTimes, lastProven });
     return true;
   }
 }
@@ -118,34 +118,34 @@ export async function indexReportedSnapshot(
 async function listRecords(
   { store }: OpenedStore,
   folder: string,
-  behind: string | undefined,
+  afterId: string | undefined,
   signal: AbortSignal,
 ): Promise<Map<string, Date>> {
   const prefix = `${clusterPrefix(folder)}snapshots/`;
-  const arrived = new Map<string, Date>();
-  const after = behind === undefined ? undefined : prefix + behind;
+  const arrivalTimes = new Map<string, Date>();
+  const after = afterId === undefined ? undefined : prefix + afterId;
   for await (const { name, modified } of listWithinMemoryLimit(store.storage, prefix, { after, signal })) {
     // Copy the id, because a sliced string would keep the whole listing in memory.
     const id = Buffer.from(name.slice(prefix.length), 'latin1').toString('latin1');
-    if (SNAPSHOT_ID.test(id)) arrived.set(id, modified);
+    if (SNAPSHOT_ID.test(id)) arrivalTimes.set(id, modified);
   }
-  return arrived;
+  return arrivalTimes;
 }
 
 /** Reads the newest records. Unreadable ones are skipped, and retried in the next scan. */
 async function readNewestRecords(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   folder: string,
   ids: readonly string[],
-  known: ReadonlyMap<string, SnapshotView> | undefined,
+  knownViews: ReadonlyMap<string, SnapshotView> | undefined,
   signal: AbortSignal,
 ): Promise<Map<string, SnapshotView>> {
   let newest: SnapshotView[] = [];
   for (let end = ids.length; end > 0 && newest.length < NEWEST_INDEXED; end -= NEWEST_INDEXED) {
-    const some = ids.slice(Math.max(0, end - NEWEST_INDEXED), end);
-    const views = await mapConcurrently(some, READS_AT_ONCE, async (id) => {
+    const batch = ids.slice(Math.max(0, end - NEWEST_INDEXED), end);
+    const views = await mapConcurrently(batch, READS_AT_ONCE, async (id) => {
       signal.throwIfAborted();
-      return known?.get(id) ?? (await readSnapshotView(opened, folder, id));
+      return knownViews?.get(id) ?? (await readSnapshotView(openedStore, folder, id));
     });
     newest = [...views.filter((view) => view !== undefined), ...newest];
   }
@@ -159,24 +159,24 @@ export type FolderScanState = Pick<FolderScan, 'scanStartedAt'> & Partial<Pick<F
 const SLACK_MS = 2 * 60_000;
 
 /**
- * Chooses the folders for one scan round, within a budget of listings: all unscanned folders, plus `most`
+ * Chooses the folders for one scan round, within a budget of listings: all unscanned folders, plus `maxFolders`
  * others. Folders that expect a snapshot come first, then those that have waited longest.
  */
 export function chooseFoldersToScan(
   folders: readonly string[],
   knownOf: (folder: string) => FolderScanState | undefined,
-  most: number,
+  maxFolders: number,
 ): string[] {
   const [now, date] = [performance.now(), Date.now()];
-  const known = folders.flatMap((folder) => {
-    const its = knownOf(folder);
-    if (its === undefined) return [];
-    const waitedMs = now - its.scanStartedAt;
-    return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(its, waitedMs, date) }];
+  const knownFolders = folders.flatMap((folder) => {
+    const folderState = knownOf(folder);
+    if (folderState === undefined) return [];
+    const waitedMs = now - folderState.scanStartedAt;
+    return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(folderState, waitedMs, date) }];
   });
-  const inTurn = known
+  const inTurn = knownFolders
     .sort((a, b) => Number(b.isExpected) - Number(a.isExpected) || b.waitedMs - a.waitedMs)
-    .slice(0, most);
+    .slice(0, maxFolders);
   return [
     ...folders.filter((folder) => knownOf(folder) === undefined),
     ...inTurn.map(({ folder }) => folder),

@@ -49,44 +49,44 @@ export class StoreIndexService {
    * Scans a whole store, or joins the scan in progress. A store error is returned in `error` and not thrown.
    */
   async scan(name: string, signal: AbortSignal): Promise<StoreState> {
-    const running =
+    const runningScan =
       this.#scans.get(name) ??
       this.#scanFolders(name, (folders) => folders, signal).finally(() => this.#scans.delete(name));
-    this.#scans.set(name, running);
-    return running;
+    this.#scans.set(name, runningScan);
+    return runningScan;
   }
 
-  /** Scans the new clusters and the `most` clusters that are most overdue for a scan. */
-  async scanDueClusters(name: string, most: number, signal: AbortSignal): Promise<StoreState> {
+  /** Scans the new clusters and the `maxFolders` clusters that are most overdue for a scan. */
+  async scanDueClusters(name: string, maxFolders: number, signal: AbortSignal): Promise<StoreState> {
     const { contents } = this.#states.get(name)!;
     const findLastScan = (folder: string) => {
       const scanStartedAt = this.#emptyFolders.get(name)?.get(folder);
       return contents.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt });
     };
-    return this.#scanFolders(name, (folders) => chooseFoldersToScan(folders, findLastScan, most), signal);
+    return this.#scanFolders(name, (folders) => chooseFoldersToScan(folders, findLastScan, maxFolders), signal);
   }
 
   /** Rescans one cluster. It does nothing if the store has never been scanned. */
   async scanCluster(name: string, cluster: string): Promise<void> {
     if (this.#states.get(name)?.scannedAt === undefined) await this.#scans.get(name);
     if (this.#states.get(name)?.scannedAt === undefined) return;
-    const opened = await this.#boot.stores.open(name, 'read');
-    const folder = opened.ring.clusterIdOf(cluster);
-    const found = await scanFolder(opened, folder, this.#states.get(name)!.contents.get(folder), [], NEVER);
-    if (found.ids.length === 0) return;
+    const openedStore = await this.#boot.stores.open(name, 'read');
+    const folder = openedStore.ring.clusterIdOf(cluster);
+    const scan = await scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], NEVER);
+    if (scan.ids.length === 0) return;
     this.#update(name, {
-      contents: mergeScans(this.#states.get(name)!.contents, new Map([[folder, found]])),
+      contents: mergeScans(this.#states.get(name)!.contents, new Map([[folder, scan]])),
     });
   }
 
   /** Indexes one snapshot that a worker has reported, normally without a listing. */
   async addSnapshot(name: string, arrival: RecentArrival): Promise<void> {
-    const opened = await this.#boot.stores.open(name, 'read');
-    const folder = opened.ring.clusterIdOf(arrival.cluster);
+    const openedStore = await this.#boot.stores.open(name, 'read');
+    const folder = openedStore.ring.clusterIdOf(arrival.cluster);
     const getIndexedCluster = () => this.#states.get(name)!.contents.get(folder);
-    const isAdded = await indexReportedSnapshot(opened, folder, arrival, getIndexedCluster, (look) => {
-      const its = { ...look, older: getIndexedCluster()?.older };
-      this.#update(name, { contents: new Map([...this.#states.get(name)!.contents, [folder, its]]) });
+    const isAdded = await indexReportedSnapshot(openedStore, folder, arrival, getIndexedCluster, (look) => {
+      const folderScan = { ...look, older: getIndexedCluster()?.older };
+      this.#update(name, { contents: new Map([...this.#states.get(name)!.contents, [folder, folderScan]]) });
     });
     if (!isAdded) await this.scanCluster(name, arrival.cluster);
   }
@@ -100,12 +100,12 @@ export class StoreIndexService {
     this.#searchedAt.set(name, performance.now());
     const { store, ring } = await this.#boot.stores.open(name, 'read');
     const folders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-    const found = await mapConcurrently(folders, ASKED_AT_ONCE, (folder) =>
+    const recordInfos = await mapConcurrently(folders, ASKED_AT_ONCE, (folder) =>
       store.storage.stat(snapshotName(folder, snapshot)),
     );
     await this.#rescanFolders(
       name,
-      folders.filter((_, at) => found[at] !== undefined),
+      folders.filter((_, at) => recordInfos[at] !== undefined),
       NEVER,
     );
   }
@@ -117,15 +117,15 @@ export class StoreIndexService {
     snapshots,
   }: Pick<EventData<'snapshots.forgotten'>, 'store' | 'cluster' | 'snapshots'>): void {
     const { contents } = this.#states.get(name) ?? emptyStoreState(name);
-    const found = [...contents].find(([, held]) => held.cluster === cluster);
-    if (found === undefined) return;
-    const [folder, held] = found;
-    const gone = new Set(snapshots);
-    const ids = held.ids.filter((id) => !gone.has(id));
-    const newest = new Map([...held.newest].filter(([id]) => !gone.has(id)));
+    const indexEntry = [...contents].find(([, indexedCluster]) => indexedCluster.cluster === cluster);
+    if (indexEntry === undefined) return;
+    const [folder, indexedCluster] = indexEntry;
+    const removedIds = new Set(snapshots);
+    const ids = indexedCluster.ids.filter((id) => !removedIds.has(id));
+    const newest = new Map([...indexedCluster.newest].filter(([id]) => !removedIds.has(id)));
     // Retention never removes the newest snapshot, so an event that would remove all of them is ignored.
     if (newest.size > 0)
-      this.#update(name, { contents: new Map([...contents, [folder, { ...held, ids, newest }]]) });
+      this.#update(name, { contents: new Map([...contents, [folder, { ...indexedCluster, ids, newest }]]) });
   }
 
   /** Adopts another replica's scan results, and rescans only the folders that differ. */
@@ -134,11 +134,11 @@ export class StoreIndexService {
     if (this.#states.get(name)!.scannedAt === undefined) return;
     const before = this.#lastReports.get(name);
     // Ignore differences that are due to snapshots indexed here since the other replica's scan.
-    const others = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
+    const changedFolders = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
       (folder) => before === undefined || report.ids[folder] !== before.ids[folder],
     );
     const { at, error, measures, endangeredBy } = report;
-    if (error === undefined) await this.#rescanFolders(name, others, signal);
+    if (error === undefined) await this.#rescanFolders(name, changedFolders, signal);
     this.#update(name, {
       checkedAt: at,
       error,
@@ -148,7 +148,7 @@ export class StoreIndexService {
     if (measures !== undefined && measures.at.getTime() !== before?.measures?.at.getTime()) {
       const contents = await this.#summarizeOlder(name, signal);
       const sizes = Object.entries(measures.folders).map(
-        ([folder, [objects, kept]]) => [folder, { objects, kept }] as const,
+        ([folder, [objects, keptBytes]]) => [folder, { objects, kept: keptBytes }] as const,
       );
       this.#update(name, {
         measures: { ...measures, folders: new Map(sizes), contents },
@@ -166,29 +166,29 @@ export class StoreIndexService {
    * @returns the snapshots that were newly found to be incomplete
    */
   async measure(name: string, signal: AbortSignal): Promise<readonly SnapshotLocation[]> {
-    const opened = await this.#boot.stores.open(name, 'read');
+    const openedStore = await this.#boot.stores.open(name, 'read');
     if (this.#states.get(name)!.scannedAt === undefined) await this.scan(name, signal);
     await this.#summarizeOlder(name, signal);
-    const doubted = [
+    const snapshotsToCheck = [
       ...listNewestVerified(this.#states.get(name)!),
       ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
     ];
-    const { ids, ...measures } = await measureStore(opened, doubted, signal);
+    const { ids, ...measures } = await measureStore(openedStore, snapshotsToCheck, signal);
     const unreadable = [...this.#states.get(name)!.contents].filter(
-      ([, held]) => unreadableIds(held).length > 0,
+      ([, indexedCluster]) => unreadableIds(indexedCluster).length > 0,
     );
-    const others = [...this.#findChangedFolders(name, ids), ...unreadable.map(([folder]) => folder)];
-    await this.#rescanFolders(name, [...new Set(others)], signal);
+    const foldersToScan = [...this.#findChangedFolders(name, ids), ...unreadable.map(([folder]) => folder)];
+    await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
     const contents =
-      others.length === 0 ? this.#states.get(name)!.contents : await this.#summarizeOlder(name, signal);
-    const known = this.#states.get(name)!.incomplete;
+      foldersToScan.length === 0 ? this.#states.get(name)!.contents : await this.#summarizeOlder(name, signal);
+    const knownIncomplete = this.#states.get(name)!.incomplete;
     this.#update(name, {
       measures: { ...measures, contents },
       incomplete: groupIdsByFolder(measures.incomplete),
     });
-    const rules = await findHarmfulRules(opened.storage, signal);
+    const rules = await findHarmfulRules(openedStore.storage, signal);
     this.#update(name, { endangeredBy: rules?.filter(({ isFatal }) => isFatal) });
-    return measures.incomplete.filter(({ folder, id }) => known.get(folder)?.has(id) !== true);
+    return measures.incomplete.filter(({ folder, id }) => knownIncomplete.get(folder)?.has(id) !== true);
   }
 
   #update(name: string, changes: Partial<StoreState>): StoreState {
@@ -203,19 +203,19 @@ export class StoreIndexService {
     signal: AbortSignal,
   ): Promise<StoreState> {
     try {
-      const opened = await this.#boot.stores.open(name, 'read');
-      const began = performance.now();
-      const { found, unfilled } = await scanStore(opened, this.#states.get(name)!.contents, choose, signal);
-      const known = this.#emptyFolders.get(name);
+      const openedStore = await this.#boot.stores.open(name, 'read');
+      const startedAt = performance.now();
+      const { found, unfilled } = await scanStore(openedStore, this.#states.get(name)!.contents, choose, signal);
+      const knownEmptyFolders = this.#emptyFolders.get(name);
       this.#emptyFolders.set(
         name,
         new Map(
-          unfilled.map(([folder, scanStartedAt]) => [folder, scanStartedAt ?? known?.get(folder) ?? began]),
+          unfilled.map(([folder, scanStartedAt]) => [folder, scanStartedAt ?? knownEmptyFolders?.get(folder) ?? startedAt]),
         ),
       );
-      const contents = mergeScans(this.#states.get(name)!.contents, found, began);
+      const contents = mergeScans(this.#states.get(name)!.contents, found, startedAt);
       const at = new Date();
-      const { id, storage } = opened.store;
+      const { id, storage } = openedStore.store;
       return this.#update(name, {
         id,
         lock: storage.lock?.wanted,
@@ -233,32 +233,32 @@ export class StoreIndexService {
   /** Lists the given folders completely and updates the index. */
   async #rescanFolders(name: string, folders: readonly string[], signal: AbortSignal): Promise<void> {
     if (folders.length === 0) return;
-    const opened = await this.#boot.stores.open(name, 'read');
-    const looks = await mapConcurrently(folders, FOLDERS_AT_ONCE, (folder) =>
-      scanFolder(opened, folder, this.#states.get(name)!.contents.get(folder), [], signal),
+    const openedStore = await this.#boot.stores.open(name, 'read');
+    const scans = await mapConcurrently(folders, FOLDERS_AT_ONCE, (folder) =>
+      scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], signal),
     );
-    const found = new Map(looks.map((look, at) => [folders[at]!, look]));
-    const now = mergeScans(this.#states.get(name)!.contents, found);
+    const newScans = new Map(scans.map((look, at) => [folders[at]!, look]));
+    const now = mergeScans(this.#states.get(name)!.contents, newScans);
     this.#update(name, { contents: new Map([...now].filter(([, { ids }]) => ids.length > 0)) });
   }
 
   #findChangedFolders(name: string, digests: ReadonlyMap<string, string>): string[] {
     const { contents } = this.#states.get(name)!;
     return [...new Set([...digests.keys(), ...contents.keys()])].filter((folder) => {
-      const held = contents.get(folder);
-      return digests.get(folder) !== (held && digestOfIds(held.ids));
+      const indexedCluster = contents.get(folder);
+      return digests.get(folder) !== (indexedCluster && digestOfIds(indexedCluster.ids));
     });
   }
 
   async #summarizeOlder(name: string, signal: AbortSignal): Promise<StoreContents> {
-    const opened = await this.#boot.stores.open(name, 'read');
-    const older = await summarizeOlderSnapshots(
-      opened,
+    const openedStore = await this.#boot.stores.open(name, 'read');
+    const olderSummaries = await summarizeOlderSnapshots(
+      openedStore,
       this.#boot.redis,
       this.#states.get(name)!.contents,
       signal,
     );
-    return this.#update(name, { contents: withOlderSnapshots(this.#states.get(name)!.contents, older) })
+    return this.#update(name, { contents: withOlderSnapshots(this.#states.get(name)!.contents, olderSummaries) })
       .contents;
   }
 }
@@ -294,16 +294,16 @@ export function toPublicError(error: unknown): { code: string; message: string; 
 
 /** The newest verified or imported snapshot of each cluster. */
 function listNewestVerified({ contents, incomplete }: StoreState): SnapshotLocation[] {
-  return [...contents].flatMap(([folder, held]) => {
-    const verified = findNewestVerified(held, incomplete.get(folder));
-    const newest = findNewestImport(held, incomplete.get(folder), verified) ?? verified;
+  return [...contents].flatMap(([folder, indexedCluster]) => {
+    const verified = findNewestVerified(indexedCluster, incomplete.get(folder));
+    const newest = findNewestImport(indexedCluster, incomplete.get(folder), verified) ?? verified;
     return newest === undefined ? [] : [{ folder, id: newest.id }];
   });
 }
 
 function groupIdsByFolder(places: readonly SnapshotLocation[]): Map<string, Set<string>> {
   const grouped = Map.groupBy(places, ({ folder }) => folder);
-  return new Map([...grouped].map(([folder, its]) => [folder, new Set(its.map(({ id }) => id))]));
+  return new Map([...grouped].map(([folder, folderSnapshots]) => [folder, new Set(folderSnapshots.map(({ id }) => id))]));
 }
 
 function listIncompleteSnapshots(incomplete: StoreState['incomplete']): SnapshotLocation[] {

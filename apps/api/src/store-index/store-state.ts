@@ -42,8 +42,8 @@ export interface OlderSnapshots {
 }
 
 /** The ids of the snapshots that are older than those in `newest`. */
-export function olderIds(held: FolderScan): readonly string[] {
-  return held.ids.slice(0, countOlderIds(held));
+export function olderIds(scan: FolderScan): readonly string[] {
+  return scan.ids.slice(0, countOlderIds(scan));
 }
 
 function countOlderIds({ ids, newest }: FolderScan): number {
@@ -53,15 +53,15 @@ function countOlderIds({ ids, newest }: FolderScan): number {
 }
 
 /** The ids of the records that are known to be unreadable. */
-export function unreadableIds(held: ClusterSnapshots): readonly string[] {
-  const { ids, newest, older = NONE_OLDER } = held;
-  const tried = ids.slice(countOlderIds(held));
-  return [...older.unreadable, ...tried.filter((id) => id > older.last && !newest.has(id))];
+export function unreadableIds(indexedCluster: ClusterSnapshots): readonly string[] {
+  const { ids, newest, older = NONE_OLDER } = indexedCluster;
+  const recentIds = ids.slice(countOlderIds(indexedCluster));
+  return [...older.unreadable, ...recentIds.filter((id) => id > older.last && !newest.has(id))];
 }
 
 /** The number of snapshots, without those known to be unreadable. */
-export function countReadable(held: ClusterSnapshots): number {
-  return held.ids.length - unreadableIds(held).length;
+export function countReadable(indexedCluster: ClusterSnapshots): number {
+  return indexedCluster.ids.length - unreadableIds(indexedCluster).length;
 }
 
 /** The total size of the snapshot streams, in bytes. */
@@ -73,8 +73,8 @@ export function sumStreamedBytes({ newest, older = NONE_OLDER }: ClusterSnapshot
 
 const NONE_OLDER: OlderSnapshots = { last: '', streamed: 0, unreadable: [] };
 
-export function hasSnapshot(held: ClusterSnapshots, id: string): boolean {
-  return includesSorted(held.ids, id) && !unreadableIds(held).includes(id);
+export function hasSnapshot(indexedCluster: ClusterSnapshots, id: string): boolean {
+  return includesSorted(indexedCluster.ids, id) && !unreadableIds(indexedCluster).includes(id);
 }
 
 export function includesSorted(ids: readonly string[], id: string): boolean {
@@ -127,31 +127,31 @@ export function findIndexedCluster(contents: StoreContents, name: string): Clust
 const folders = new WeakMap<StoreContents, ReadonlyMap<string, string>>();
 
 function findFolder(contents: StoreContents, name: string): string | undefined {
-  const known =
+  const folderByCluster =
     folders.get(contents) ??
     new Map(Array.from(contents, ([folder, { cluster }]) => [cluster, folder] as const).reverse());
-  folders.set(contents, known);
-  return known.get(name);
+  folders.set(contents, folderByCluster);
+  return folderByCluster.get(name);
 }
 
 /**
  * Merges scan results into the contents. Scans run concurrently, so for each folder the one that started last
  * wins.
  *
- * @param began the start of a scan of all folders; folders that it did not find are removed, unless they were
+ * @param startedAt the start of a scan of all folders; folders that it did not find are removed, unless they were
  * scanned later
  */
 export function mergeScans(
   contents: StoreContents,
-  found: ReadonlyMap<string, FolderScan>,
-  began = -Infinity,
+  newScans: ReadonlyMap<string, FolderScan>,
+  startedAt = -Infinity,
 ): StoreContents {
   const now = new Map(
-    [...contents].filter(([folder, held]) => found.has(folder) || held.scanStartedAt >= began),
+    [...contents].filter(([folder, scan]) => newScans.has(folder) || scan.scanStartedAt >= startedAt),
   );
-  for (const [folder, its] of found) {
-    const held = now.get(folder);
-    if (held === undefined || isLaterScan(its, held)) now.set(folder, { ...its, older: held?.older });
+  for (const [folder, newScan] of newScans) {
+    const previousScan = now.get(folder);
+    if (previousScan === undefined || isLaterScan(newScan, previousScan)) now.set(folder, { ...newScan, older: previousScan?.older });
   }
   return now;
 }
@@ -163,16 +163,16 @@ function isLaterScan(a: FolderScan, b: FolderScan): boolean {
 /** Adds the summaries of older snapshots. */
 export function withOlderSnapshots(
   contents: StoreContents,
-  older: ReadonlyMap<string, OlderSnapshots>,
+  olderSummaries: ReadonlyMap<string, OlderSnapshots>,
 ): StoreContents {
   return new Map(
-    [...contents].map(([folder, held]) => [folder, { ...held, older: older.get(folder) ?? NONE_OLDER }]),
+    [...contents].map(([folder, indexedCluster]) => [folder, { ...indexedCluster, older: olderSummaries.get(folder) ?? NONE_OLDER }]),
   );
 }
 
 /** The number of snapshots in a store, without those known to be unreadable. */
 export function countSnapshots(contents: StoreContents): number {
-  return [...contents.values()].reduce((sum, held) => sum + countReadable(held), 0);
+  return [...contents.values()].reduce((sum, indexedCluster) => sum + countReadable(indexedCluster), 0);
 }
 
 export interface Newest {
@@ -205,29 +205,29 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
   if (state?.scannedAt === undefined) return UNKNOWN;
   const folder = findFolder(state.contents, cluster);
   if (folder === undefined) return { ...UNKNOWN, snapshots: 0 };
-  const held = state.contents.get(folder)!;
+  const indexedCluster = state.contents.get(folder)!;
   const incomplete = [...(state.incomplete.get(folder) ?? [])];
   const findings = state.measures?.findings[folder];
   const excluded = new Set([...incomplete, ...(findings?.forgotten ?? [])]);
-  const newestProven = findNewestVerified(held, excluded);
+  const newestProven = findNewestVerified(indexedCluster, excluded);
   // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
-  const isOverruled = findings !== undefined && held.latest !== undefined && excluded.has(held.latest.id);
-  const newest = isOverruled ? held.newest.get(findings.latest ?? '') : held.latest;
-  const restorable = findNewestImport(held, excluded, newestProven) ?? newestProven;
-  const isKnown = restorable !== undefined || held.older !== undefined || olderIds(held).length === 0;
+  const isOverruled = findings !== undefined && indexedCluster.latest !== undefined && excluded.has(indexedCluster.latest.id);
+  const newest = isOverruled ? indexedCluster.newest.get(findings.latest ?? '') : indexedCluster.latest;
+  const restorable = findNewestImport(indexedCluster, excluded, newestProven) ?? newestProven;
+  const isKnown = restorable !== undefined || indexedCluster.older !== undefined || olderIds(indexedCluster).length === 0;
   return {
     newest,
     incomplete: incomplete.filter(
       (id) => id > (restorable?.id ?? '') && findings?.forgotten.includes(id) !== true,
     ),
-    revoked: [...held.newest.values()]
+    revoked: [...indexedCluster.newest.values()]
       .filter(({ id, endedKeys }) => endedKeys === true && !excluded.has(id))
       .map(({ id }) => id),
     findings: findings?.latest === newest?.id ? findings : undefined,
     silentFollower: findings?.silentFollower,
     newestProven,
     restorable,
-    snapshots: isKnown ? countReadable(held) : undefined,
+    snapshots: isKnown ? countReadable(indexedCluster) : undefined,
   };
 }
 
@@ -259,25 +259,25 @@ export function findNewestVerified(
 }
 
 /**
- * The measured sizes of a store. @param only the cluster folders to count; by default the whole store is
+ * The measured sizes of a store. @param onlyFolders the cluster folders to count; by default the whole store is
  * counted
  */
 export function sumSizes(
   { measures }: Pick<StoreState, 'measures'>,
-  only?: ReadonlySet<string>,
+  onlyFolders?: ReadonlySet<string>,
 ): StoreView['sizes'] {
   if (measures === undefined) return undefined;
-  const isCounted = (folder: string): boolean => only === undefined || only.has(folder);
+  const isCounted = (folder: string): boolean => onlyFolders === undefined || onlyFolders.has(folder);
   const sizes = { snapshots: 0, streamed: 0, kept: 0, objects: 0 };
   for (const [folder, { objects, kept }] of measures.folders) {
     if (!isCounted(folder)) continue;
     sizes.objects += objects;
     sizes.kept += kept;
   }
-  for (const [folder, held] of measures.contents) {
+  for (const [folder, indexedCluster] of measures.contents) {
     if (!isCounted(folder)) continue;
-    sizes.snapshots += countReadable(held);
-    sizes.streamed += sumStreamedBytes(held);
+    sizes.snapshots += countReadable(indexedCluster);
+    sizes.streamed += sumStreamedBytes(indexedCluster);
   }
   return { ...sizes, asOf: measures.at.toISOString() };
 }

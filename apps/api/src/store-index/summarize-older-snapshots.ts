@@ -23,68 +23,68 @@ const countedSchema = z.object({
   unreadable: z.array(z.string()),
   newestProven: snapshotSchema.omit({ copies: true }).optional(),
 });
-type Counted = z.infer<typeof countedSchema>;
+type CachedSummary = z.infer<typeof countedSchema>;
 
-const NOTHING: Counted = { last: '', digest: digestCoveredIds([]), streamed: 0, unreadable: [] };
+const EMPTY_SUMMARY: CachedSummary = { last: '', digest: digestCoveredIds([]), streamed: 0, unreadable: [] };
 
 /**
  * Summarizes the snapshots that the index does not hold in memory. The summaries are cached in Redis, so each
  * record is normally read once across all replicas and restarts.
  */
 export async function summarizeOlderSnapshots(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   redis: RedisHandle,
   contents: StoreContents,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, OlderSnapshots>> {
-  const key = keys.schedule(redis.prefix, `older/${opened.config.name}`);
+  const key = keys.schedule(redis.prefix, `older/${openedStore.config.name}`);
   const counts = new Map<string, OlderSnapshots>();
-  for (const [folder, held] of contents) {
-    if (olderIds(held).length === 0) continue;
-    const remembered = await orRedisError(redis.client.hget(key, folder));
-    const counted = await extendSummary(opened, folder, held, parseCachedSummary(remembered), signal);
-    const text = JSON.stringify(counted);
+  for (const [folder, indexedCluster] of contents) {
+    if (olderIds(indexedCluster).length === 0) continue;
+    const cachedJson = await orRedisError(redis.client.hget(key, folder));
+    const summary = await extendSummary(openedStore, folder, indexedCluster, parseCachedSummary(cachedJson), signal);
+    const text = JSON.stringify(summary);
     // Save each folder at once, so that a shutdown does not lose the progress.
-    if (text !== remembered) await orRedisError(redis.client.hset(key, folder, text));
-    counts.set(folder, counted);
+    if (text !== cachedJson) await orRedisError(redis.client.hset(key, folder, text));
+    counts.set(folder, summary);
   }
   return counts;
 }
 
 /** Extends the cached summary, or starts over if the snapshots that it covers have changed. */
 async function extendSummary(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   folder: string,
-  held: ClusterSnapshots,
-  remembered: Counted,
+  indexedCluster: ClusterSnapshots,
+  cachedSummary: CachedSummary,
   signal: AbortSignal,
-): Promise<Counted> {
+): Promise<CachedSummary> {
   // Another replica's summary may cover snapshots that this one holds in memory.
-  const known = held.ids.slice(
+  const coveredIds = indexedCluster.ids.slice(
     0,
-    countBefore(held.ids, (id) => id <= remembered.last),
+    countBefore(indexedCluster.ids, (id) => id <= cachedSummary.last),
   );
-  const from = digestCoveredIds(known) === remembered.digest ? remembered : NOTHING;
-  const older = olderIds(held);
-  const ahead = older.slice(countBefore(older, (id) => id <= from.last));
+  const from = digestCoveredIds(coveredIds) === cachedSummary.digest ? cachedSummary : EMPTY_SUMMARY;
+  const allOlderIds = olderIds(indexedCluster);
+  const uncoveredIds = allOlderIds.slice(countBefore(allOlderIds, (id) => id <= from.last));
   let { streamed, newestProven } = from;
   const unreadable: string[] = [];
-  await mapConcurrently([...from.unreadable, ...ahead], READS_AT_ONCE, async (id) => {
+  await mapConcurrently([...from.unreadable, ...uncoveredIds], READS_AT_ONCE, async (id) => {
     signal.throwIfAborted();
-    const view = await readSnapshotView(opened, folder, id);
+    const view = await readSnapshotView(openedStore, folder, id);
     if (view === undefined) unreadable.push(id);
     else streamed += view.bytes.stream;
     if (view?.proof === 'proven' && id > (newestProven?.id ?? '')) newestProven = view;
   });
-  const last = ahead.at(-1);
-  const covered =
-    last === undefined ? { last: from.last, digest: from.digest } : { last, digest: digestCoveredIds(older) };
-  return { ...covered, streamed, unreadable: unreadable.sort(), ...(newestProven && { newestProven }) };
+  const last = uncoveredIds.at(-1);
+  const coverage =
+    last === undefined ? { last: from.last, digest: from.digest } : { last, digest: digestCoveredIds(allOlderIds) };
+  return { ...coverage, streamed, unreadable: unreadable.sort(), ...(newestProven && { newestProven }) };
 }
 
-function parseCachedSummary(text: string | null): Counted {
+function parseCachedSummary(text: string | null): CachedSummary {
   // Another version may have written a different format.
-  return (text === null ? undefined : countedSchema.safeParse(JSON.parse(text)).data) ?? NOTHING;
+  return (text === null ? undefined : countedSchema.safeParse(JSON.parse(text)).data) ?? EMPTY_SUMMARY;
 }
 
 /**

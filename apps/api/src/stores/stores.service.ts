@@ -44,10 +44,10 @@ export class StoresService {
     const view = this.#describeFromIndex(caller, state);
     if (view.state !== 'reachable') return view;
     // Stores are also listed while Redis is unavailable.
-    const full = await this.redisMonitor
+    const fullStoreRecord = await this.redisMonitor
       .runIfAvailable(() => new FullStores(this.redis).get(state.name))
       .catch(() => undefined);
-    return full === undefined ? view : { ...view, state: 'full', error: full.error };
+    return fullStoreRecord === undefined ? view : { ...view, state: 'full', error: fullStoreRecord.error };
   }
 
   #requireStore(name: string): StoreState {
@@ -61,7 +61,7 @@ export class StoresService {
   /** Describes a store, counting only the clusters that the caller may see. */
   #describeFromIndex(principal: Principal, state: StoreState): StoreView {
     const { name, id, contents, checkedAt, error, scannedAt } = state;
-    const visible = [...contents].filter(([, { cluster }]) => this.clusterAccess.maySee(principal, cluster));
+    const visibleClusters = [...contents].filter(([, { cluster }]) => this.clusterAccess.maySee(principal, cluster));
     const isAll = principal.clusters === undefined;
     const { retention, retentionFor } = this.boot.stores.config(name);
     return {
@@ -81,10 +81,10 @@ export class StoresService {
         )
         .map(({ labels, rules }) => ({ labels, rules: describeRetentionRules(rules) })),
       lock: state.lock && { ...state.lock },
-      clusters: visible.length,
-      snapshots: visible.reduce((sum, [, held]) => sum + countReadable(held), 0),
-      unreadable: isAll ? visible.reduce((sum, [, held]) => sum + unreadableIds(held).length, 0) : 0,
-      sizes: sumSizes(state, isAll ? undefined : new Set(visible.map(([folder]) => folder))),
+      clusters: visibleClusters.length,
+      snapshots: visibleClusters.reduce((sum, [, indexedCluster]) => sum + countReadable(indexedCluster), 0),
+      unreadable: isAll ? visibleClusters.reduce((sum, [, indexedCluster]) => sum + unreadableIds(indexedCluster).length, 0) : 0,
+      sizes: sumSizes(state, isAll ? undefined : new Set(visibleClusters.map(([folder]) => folder))),
       ...(isAll
         ? {
             endangeredBy: state.endangeredBy?.map(({ message }) => message),

@@ -39,13 +39,13 @@ async function pollThaw(
   const { store: name, cluster: clusterName, folder, snapshot, tier, days, requestedAt, asked } = job.data;
   const { store, ring, storage } = await stores.open(name, 'read');
   const cluster = clusterById(store, ring, folder);
-  const wanted = await chunksToRead(cluster, snapshot);
-  const before = await planThaw(cluster, wanted, { signal });
+  const neededChunks = await chunksToRead(cluster, snapshot);
+  const before = await planThaw(cluster, neededChunks, { signal });
   if (isAuthenticThaw(ring, job.data)) {
     await thaw(storage, before, { tier, days }, { signal, again: asked });
     if (asked !== true) await markThawRequested(redis, job);
   } else if (before.frozen.objects > 0) throw unauthenticatedThawError(job.data);
-  const { hot, frozen, thawing, thawed } = await planThaw(cluster, wanted, { signal });
+  const { hot, frozen, thawing, thawed } = await planThaw(cluster, neededChunks, { signal });
   if (frozen.objects + thawing.objects > 0) {
     await job.moveToDelayed(Date.now() + pollingInterval(Date.now() - Date.parse(requestedAt)), token);
     throw new DelayedError();
@@ -75,8 +75,8 @@ async function markThawRequested(
   { id, data, queueQualifiedName }: Job<ThawJob>,
 ): Promise<void> {
   const key = `${queueQualifiedName}:${id!}`;
-  const marked = JSON.stringify({ ...data, asked: true });
-  await orRedisError(client.eval(MARK_ASKED, 1, key, data.requestedAt, marked));
+  const updatedData = JSON.stringify({ ...data, asked: true });
+  await orRedisError(client.eval(MARK_ASKED, 1, key, data.requestedAt, updatedData));
 }
 
 /**

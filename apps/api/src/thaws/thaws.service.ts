@@ -31,9 +31,9 @@ export class ThawsService {
     snapshot: string,
     query: InputOf<typeof routes.planThaw>['query'],
   ): Promise<ThawView> {
-    const found = await this.finder.find(caller, snapshot, query);
-    const { cluster, plan } = await readThawPlan(this.boot, found);
-    return orRedisError(buildThawView(this.queues.thaws, found, cluster.id, plan, query.days));
+    const foundSnapshot = await this.finder.find(caller, snapshot, query);
+    const { cluster, plan } = await readThawPlan(this.boot, foundSnapshot);
+    return orRedisError(buildThawView(this.queues.thaws, foundSnapshot, cluster.id, plan, query.days));
   }
 
   async start(
@@ -42,21 +42,21 @@ export class ThawsService {
     query: InputOf<typeof routes.thawSnapshot>['query'],
     body: InputOf<typeof routes.thawSnapshot>['body'],
   ): Promise<ThawView> {
-    const found = await this.finder.find(caller, snapshot, query);
-    const { cluster, plan } = await readThawPlan(this.boot, found);
+    const foundSnapshot = await this.finder.find(caller, snapshot, query);
+    const { cluster, plan } = await readThawPlan(this.boot, foundSnapshot);
     requireThawable(plan, body);
     const job = {
       version: 1 as const,
-      store: found.store,
-      cluster: found.cluster,
+      store: foundSnapshot.store,
+      cluster: foundSnapshot.cluster,
       folder: cluster.id,
-      snapshot: found.id,
+      snapshot: foundSnapshot.id,
       ...body,
       requestedAt: new Date().toISOString(),
       requestedBy: caller.name,
     };
     await addThaw(this.queues.thaws, signThawJob(cluster.ring, job));
-    return orRedisError(buildThawView(this.queues.thaws, found, cluster.id, plan, body.days));
+    return orRedisError(buildThawView(this.queues.thaws, foundSnapshot, cluster.id, plan, body.days));
   }
 }
 
@@ -106,11 +106,11 @@ async function buildThawView(
 
 async function readThawJobView(
   queue: JobQueue<typeof THAWS_QUEUE>,
-  which: { readonly store: string; readonly folder: string; readonly snapshot: string },
+  scope: { readonly store: string; readonly folder: string; readonly snapshot: string },
 ): Promise<ThawView['job']> {
-  const found = await jobWithState(queue, thawJobId(which));
-  if (found === undefined) return undefined;
-  const { job, state } = found;
+  const foundJob = await jobWithState(queue, thawJobId(scope));
+  if (foundJob === undefined) return undefined;
+  const { job, state } = foundJob;
   const { tier, days, requestedAt, requestedBy } = job.data;
   // BullMQ keeps the error of an earlier attempt even after a later one succeeds.
   const error = state === 'failed' ? parseJobFailure(job) : undefined;

@@ -37,18 +37,18 @@ export class RestorePlanService {
       });
     const { base } = point;
     // A time may resolve to an older snapshot, which can have other labels.
-    const found = await this.access.find(caller, base.summary.id, { cluster, store });
+    const foundSnapshot = await this.access.find(caller, base.summary.id, { cluster, store });
     // This fails if the API has no owner key.
     await this.boot.stores.open(store, 'decrypt');
     const destination = await this.destinations.find(caller, query.into);
     const { free } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
-      const coldStorageWarnings = await requireThawed(this.boot, found);
+      const coldStorageWarnings = await requireThawed(this.boot, foundSnapshot);
       const { prefix, into, users = 'snapshot' } = query;
       // The backups of the base snapshot's cluster stand in for those of a destination that is not registered.
       const backups = {
-        cluster: destination?.name ?? found.cluster,
-        store: destination?.store ?? found.store,
+        cluster: destination?.name ?? foundSnapshot.cluster,
+        store: destination?.store ?? foundSnapshot.store,
       };
       const choices = {
         prefix: prefix === undefined ? undefined : Buffer.from(prefix),
@@ -73,7 +73,7 @@ export class RestorePlanService {
       return {
         cluster,
         store,
-        snapshot: found.id,
+        snapshot: foundSnapshot.id,
         snapshotTime: base.summary.time,
         labels: base.summary.labels,
         revision: plan.revision ?? revisionRange(base.summary).to,

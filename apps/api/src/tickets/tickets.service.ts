@@ -45,12 +45,12 @@ export class TicketsService {
     reference: string,
     { revision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
-    const found = await this.access.find(caller, reference, scope);
+    const foundSnapshot = await this.access.find(caller, reference, scope);
     if (reference === LATEST) {
-      const opened = await this.#stores.open(found.store, 'read');
-      await requireUnambiguousName(await openSnapshot(opened.store, opened.ring, found.id, found.cluster));
+      const openedStore = await this.#stores.open(foundSnapshot.store, 'read');
+      await requireUnambiguousName(await openSnapshot(openedStore.store, openedStore.ring, foundSnapshot.id, foundSnapshot.cluster));
     }
-    const { cluster, store, id: snapshot } = found;
+    const { cluster, store, id: snapshot } = foundSnapshot;
     const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
     const users =
       typeof usersFrom === 'object'
@@ -79,7 +79,7 @@ export class TicketsService {
     const holder: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
     const replaceUsers =
-      users && (async (whole: OpenedSnapshot) => withUsersOf(whole, await this.#open(users)));
+      users && (async (baseSnapshot: OpenedSnapshot) => withUsersOf(baseSnapshot, await this.#open(users)));
     await this.downloads.send(holder, snapshot, { ...query, transform: replaceUsers }, request, response);
   }
 

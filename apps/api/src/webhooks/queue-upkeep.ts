@@ -26,8 +26,8 @@ export async function configureQueueRateLimit(
 
 /** Queues a dead letter for delivery again. @throws JobsError `webhook.no-dead-letter` */
 export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Promise<void> {
-  const own = webhookQueue(id.slice(0, id.lastIndexOf('.')));
-  const queue = (await webhooks.all()).find(({ name }) => name === own);
+  const queueName = webhookQueue(id.slice(0, id.lastIndexOf('.')));
+  const queue = (await webhooks.all()).find(({ name }) => name === queueName);
   // A dead letter from an earlier version is in the shared queue.
   const isThere = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
   await retryDeadLetter(isThere ? queue : webhooks.shared, id);

@@ -77,7 +77,7 @@ export function openWebhookWorkers(
       ]),
     ]);
   const open = new Map<string, OpenWorker>();
-  const ending = new Set<Promise<void>>();
+  const drainingWorkers = new Set<Promise<void>>();
   let isStopped = false;
 
   function startQueueWorker(queue: string): void {
@@ -102,8 +102,8 @@ export function openWebhookWorkers(
     // Remove the entry first, so that new events start a new worker while this one drains.
     open.delete(queue);
     unwatch();
-    const ended = drainWorker(worker, config.limits.drain).finally(() => ending.delete(ended));
-    ending.add(ended);
+    const drain = drainWorker(worker, config.limits.drain).finally(() => drainingWorkers.delete(drain));
+    drainingWorkers.add(drain);
   }
 
   const polling = keepRunning({ name: 'webhooks', log, everyMs: POLL_INTERVAL_MS }, async (signal) => {
@@ -121,7 +121,7 @@ export function openWebhookWorkers(
     async stop() {
       isStopped = true;
       for (const [queue, worker] of open) stopQueueWorker(queue, worker);
-      await Promise.all([polling.stop(), ...ending]);
+      await Promise.all([polling.stop(), ...drainingWorkers]);
     },
   };
 }

@@ -118,10 +118,10 @@ export class KubernetesRows {
     return prefix;
   }
 
-  #encryptedRowClass(prefix: string, found: EncryptedValues): number {
-    const knownClass = this.#encryptions.get(encryptionClassKey(prefix, found));
+  #encryptedRowClass(prefix: string, encryptedValues: EncryptedValues): number {
+    const knownClass = this.#encryptions.get(encryptionClassKey(prefix, encryptedValues));
     if (knownClass !== undefined) return knownClass;
-    const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? found : OTHER_CLASS;
+    const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? encryptedValues : OTHER_CLASS;
     const name = encryptionClassKey(prefix, encryption);
     const number = this.#encryptions.get(name) ?? this.classes.push({ prefix, encryption }) - 1;
     this.#encryptions.set(name, number);

@@ -201,13 +201,13 @@ export type ClusterView = z.infer<typeof clusterSchema>;
 
 /** The fields that only answers have. A request may repeat them, so that a cluster can be read, edited and sent back. */
 const READ_ONLY = Object.keys(clusterSchema.shape).filter((key) => !(key in clusterRequestSchema.shape));
-const ignored = z.unknown().optional().meta({ readOnly: true, description: 'Ignored.' });
+const ignoredField = z.unknown().optional().meta({ readOnly: true, description: 'Ignored.' });
 
 const definitionSchema = clusterRequestSchema.extend({
   name: cluster.optional().meta({ description: 'If present, it must be the name in the path.' }),
 });
 const clusterChangeSchema = definitionSchema
-  .extend(Object.fromEntries(READ_ONLY.map((key) => [key, ignored])))
+  .extend(Object.fromEntries(READ_ONLY.map((key) => [key, ignoredField])))
   .meta({ id: 'ClusterChange' }) as unknown as typeof definitionSchema;
 
 export function withoutReadOnlyFields<Body extends object>(body: Body): Body {

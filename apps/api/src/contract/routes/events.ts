@@ -25,11 +25,11 @@ function namedEventSchema(type: EventType) {
     .meta({ id });
 }
 
-const [first, ...others] = EVENT_TYPES;
+const [first, ...otherTypes] = EVENT_TYPES;
 
 /** The `data:` field of a server-sent event. */
 export const cloudEventSchema = z
-  .discriminatedUnion('type', [namedEventSchema(first), ...others.map(namedEventSchema)])
+  .discriminatedUnion('type', [namedEventSchema(first), ...otherTypes.map(namedEventSchema)])
   .meta({ id: 'CloudEvent' });
 
 const eventId = z

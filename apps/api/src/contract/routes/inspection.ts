@@ -163,7 +163,7 @@ const LOOK = [
   'redis.unreachable',
   ...STORE_UNAVAILABLE,
 ] as const;
-const READ = [...LOOK, 'redis.full'] as const;
+const READ_PROBLEMS = [...LOOK, 'redis.full'] as const;
 
 const atRevision = optionalInteger().meta({
   description:
@@ -310,7 +310,7 @@ export const readKeyValue = defineRoute({
     showSecrets,
   }),
   answers: { 200: { description: 'The value.', schema: valueSchema, headers: momentHeaders } },
-  problems: [...READ, 'look.no-such-key', 'auth.no-secrets'],
+  problems: [...READ_PROBLEMS, 'look.no-such-key', 'auth.no-secrets'],
 });
 
 export const readManifest = defineRoute({
@@ -324,7 +324,7 @@ export const readManifest = defineRoute({
   params: snapshotParams,
   query: z.strictObject({ ...snapshotScope, ...oneKey, revision: atRevision, time: atTime, showSecrets }),
   answers: { 200: { description: 'The manifest.', type: 'application/yaml', headers: momentHeaders } },
-  problems: [...READ, 'look.no-such-key', 'auth.no-secrets', 'look.no-object', 'look.masked'],
+  problems: [...READ_PROBLEMS, 'look.no-such-key', 'auth.no-secrets', 'look.no-object', 'look.masked'],
 });
 
 export const readManifests = defineRoute({
@@ -350,7 +350,7 @@ export const readManifests = defineRoute({
     showSecrets,
   }),
   answers: { 200: { description: 'The manifests.', type: 'application/yaml', headers: momentHeaders } },
-  problems: [...READ, 'look.no-such-key', 'auth.no-secrets', 'look.no-object'],
+  problems: [...READ_PROBLEMS, 'look.no-such-key', 'auth.no-secrets', 'look.no-object'],
 });
 
 export const exportObjects = defineRoute({
@@ -381,7 +381,7 @@ export const exportObjects = defineRoute({
       },
     },
   },
-  problems: [...READ, 'look.no-such-key', 'look.several-clusters', 'auth.no-secrets'],
+  problems: [...READ_PROBLEMS, 'look.no-such-key', 'look.several-clusters', 'auth.no-secrets'],
 });
 
 export const diffSnapshots = defineRoute({
@@ -423,5 +423,5 @@ export const diffSnapshots = defineRoute({
     showSecrets,
   }),
   answers: { 200: { description: 'The changes.', type: 'application/jsonl', headers: momentHeaders } },
-  problems: [...READ, 'auth.no-secrets'],
+  problems: [...READ_PROBLEMS, 'auth.no-secrets'],
 });

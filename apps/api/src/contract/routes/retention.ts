@@ -130,7 +130,7 @@ export const acceptRetention = defineRoute({
   problems: ['cluster.unknown', 'store.unknown', ...ORDER_PROBLEMS],
 });
 
-const which = { cluster: cluster.optional(), store: store.optional() };
+const scopeFields = { cluster: cluster.optional(), store: store.optional() };
 
 export const pinSnapshot = defineRoute({
   method: 'post',
@@ -139,7 +139,7 @@ export const pinSnapshot = defineRoute({
   summary: 'Pin a snapshot, so that retention keeps it',
   role: 'operator',
   params: snapshotParams,
-  query: z.strictObject(which),
+  query: z.strictObject(scopeFields),
   body: { schema: pinRequestSchema, optional: true, example: { until: '2027-12-31T00:00:00Z' } },
   answers: orders,
   problems: ORDER_PROBLEMS,
@@ -152,7 +152,7 @@ export const unpinSnapshot = defineRoute({
   summary: 'Unpin a snapshot',
   role: 'admin',
   params: snapshotParams,
-  query: z.strictObject(which),
+  query: z.strictObject(scopeFields),
   answers: orders,
   problems: ORDER_PROBLEMS,
 });

@@ -40,7 +40,7 @@ const copySchema = z
   .meta({ id: 'Copy' });
 export type CopyView = z.infer<typeof copySchema>;
 
-const common = {
+const sharedFields = {
   id: snapshotId,
   cluster,
   store,
@@ -77,7 +77,7 @@ const insteadOf = snapshotId.optional().meta({
     'Present if two different clusters seem to have been backed up under this name. It is the id of the other cluster’s last snapshot. `latest` is then refused.',
 });
 
-export const snapshotSchema = z.object({ ...common, alarms, insteadOf, copies }).meta({ id: 'Snapshot' });
+export const snapshotSchema = z.object({ ...sharedFields, alarms, insteadOf, copies }).meta({ id: 'Snapshot' });
 type CopiedSnapshotView = z.infer<typeof snapshotSchema>;
 /** A snapshot as its own store describes it, without the state of its copies. */
 export type SnapshotView = Omit<CopiedSnapshotView, 'copies'>;
@@ -98,7 +98,7 @@ export type SnapshotPage = z.infer<typeof snapshotPage>;
 /** The complete summary from the snapshot's record. */
 export const snapshotDetailSchema = z
   .object({
-    ...common,
+    ...sharedFields,
     copies,
     compactRevision: revision,
     source: z.enum(['cluster', 'file']),

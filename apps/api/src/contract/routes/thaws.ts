@@ -87,7 +87,7 @@ export type ThawView = z.infer<typeof thawSchema>;
 const thawRequestSchema = z.strictObject({ tier, days: thawDays }).meta({ id: 'ThawRequest' });
 
 const tag = 'Snapshots';
-const which = { cluster: cluster.optional(), store: store.optional() };
+const scopeFields = { cluster: cluster.optional(), store: store.optional() };
 
 export const planThaw = defineRoute({
   method: 'get',
@@ -98,7 +98,7 @@ export const planThaw = defineRoute({
     'Covers all chunks of the snapshot, including attachments. Each chunk in cold storage costs one small request to the store.',
   role: 'operator',
   params: snapshotParams,
-  query: z.strictObject({ ...which, days: z.coerce.number().multipleOf(1).min(1).max(365).default(7) }),
+  query: z.strictObject({ ...scopeFields, days: z.coerce.number().multipleOf(1).min(1).max(365).default(7) }),
   answers: { 200: { description: 'The storage state of the chunks, with estimates.', schema: thawSchema } },
   problems: ['snapshot.not-found', 'redis.unreachable', 'storage.unreachable'],
 });
@@ -112,7 +112,7 @@ export const thawSnapshot = defineRoute({
     'Queues a job that requests all archived chunks and polls until they are readable. It then emits `thaw.completed`. A retrieval that is already running is not started again. No owner key is needed. The storage provider charges for retrieval.',
   role: 'operator',
   params: snapshotParams,
-  query: z.strictObject(which),
+  query: z.strictObject(scopeFields),
   body: { schema: thawRequestSchema, example: { tier: 'standard', days: 7 } },
   answers: { 202: { description: 'The current state of the retrieval.', schema: thawSchema } },
   problems: [
