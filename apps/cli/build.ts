@@ -57,10 +57,10 @@ export const httpWithoutFetch: Plugin = {
   },
 };
 
-/** @param more extra entry points by name, which share chunks with the program */
-export async function bundleProgram(folder: string, more: Record<string, string> = {}): Promise<void> {
+/** @param extraEntryPoints extra entry points by name, which share chunks with the program */
+export async function bundleProgram(folder: string, extraEntryPoints: Record<string, string> = {}): Promise<void> {
   await removePreviousBuild(folder);
-  const program = await runEsbuild({ 'etcd-kloset': 'apps/cli/src/main.ts', ...more }, folder);
+  const program = await runEsbuild({ 'etcd-kloset': 'apps/cli/src/main.ts', ...extraEntryPoints }, folder);
   // `worker-url.ts` in libs/snapshot-io finds the thread script by this name. As a separate bundle, it starts
   // three times faster.
   const thread = await runEsbuild({ 'worker-thread': 'libs/snapshot-io/src/worker-thread.ts' }, folder);
@@ -106,11 +106,11 @@ export async function removePreviousBuild(folder: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  const [given = path.join(root, 'apps/cli/dist'), ...more] = process.argv.slice(2);
-  const folder = path.resolve(given);
+  const [outputArgument = path.join(root, 'apps/cli/dist'), ...extraArguments] = process.argv.slice(2);
+  const folder = path.resolve(outputArgument);
   await bundleProgram(
     folder,
-    Object.fromEntries(more.map((each) => each.split('='))) as Record<string, string>,
+    Object.fromEntries(extraArguments.map((each) => each.split('='))) as Record<string, string>,
   );
   process.stdout.write(`built ${path.relative(process.cwd(), folder)}\n`);
 }

@@ -31,11 +31,11 @@ interface Result {
 }
 
 async function runCli(words: readonly string[], environment: Record<string, string> = {}): Promise<Result> {
-  const said = { stdout: '', stderr: '' };
-  const into = (name: keyof typeof said): Writable =>
+  const output = { stdout: '', stderr: '' };
+  const into = (name: keyof typeof output): Writable =>
     new Writable({
       write(chunk: Buffer, _encoding, done) {
-        said[name] += chunk.toString();
+        output[name] += chunk.toString();
         done();
       },
     });
@@ -45,7 +45,7 @@ async function runCli(words: readonly string[], environment: Record<string, stri
     ...host,
     environment: { XDG_STATE_HOME: at('state'), ...environment },
   });
-  return { code, ...said };
+  return { code, ...output };
 }
 
 interface Document {

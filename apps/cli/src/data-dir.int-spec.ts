@@ -91,10 +91,10 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
   it('prints the Kubernetes requirements before writing, and the next steps afterwards', async () => {
     const ended = await program.run(restore('kubernetes', at('told')));
     expect(ended.code).toBe(0);
-    const said = ended.stderr;
-    expect(said).toMatch(/provider aescbc, key key1/);
-    expect(said).toMatch(/goes up by 1,000,000,000 and all earlier revisions are marked compacted, so that/);
-    expect(said.indexOf('goes up by')).toBeLessThan(said.indexOf('is creating the data directory'));
+    const stderr = ended.stderr;
+    expect(stderr).toMatch(/provider aescbc, key key1/);
+    expect(stderr).toMatch(/goes up by 1,000,000,000 and all earlier revisions are marked compacted, so that/);
+    expect(stderr.indexOf('goes up by')).toBeLessThan(stderr.indexOf('is creating the data directory'));
     expect(ended.stdout).toMatch(/Next:[\s\S]*Start etcd[\s\S]*EncryptionConfiguration/);
   });
 

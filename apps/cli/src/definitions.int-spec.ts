@@ -66,11 +66,11 @@ describe('definitions of clusters', () => {
       for (const name of ['a', 'b']) {
         const auth = { user: 'root', passwordFile: `${name}/password` };
         const definition = { name, store: 'main', endpoints: [`${name}.example.net:2379`], auth };
-        const sealed = buildSignedEnvelope(ring, name, definition);
+        const envelope = buildSignedEnvelope(ring, name, definition);
         await writeClusterDefinition(
           clusterByName(store, ring, name),
           name,
-          { definition: sealed },
+          { definition: envelope },
           new Date(),
         );
       }

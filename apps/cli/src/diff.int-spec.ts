@@ -255,9 +255,9 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
       await writeFile(config, JSON.stringify({ kind: 'EncryptionConfiguration', resources }));
       const object = { apiVersion: 'v1', kind: 'Secret', type: `of-the-${name}-key` };
       const cipher = createCipheriv('aes-256-cbc', secret, iv);
-      const sealed = Buffer.concat([iv, cipher.update(JSON.stringify(object)), cipher.final()]);
+      const ciphertext = Buffer.concat([iv, cipher.update(JSON.stringify(object)), cipher.final()]);
       const head = Buffer.from(`k8s:enc:aescbc:v1:${name}:`);
-      await client.put('/registry/secrets/shop/sealed', Buffer.concat([head, sealed]));
+      await client.put('/registry/secrets/shop/sealed', Buffer.concat([head, ciphertext]));
       await program.json(['backup', ...owner, '--cluster', 'k', ...live, '--attach', config]);
     }
     const words = ['log', 'secret/sealed', '-n', 'shop', ...owner, '--cluster', 'k'];

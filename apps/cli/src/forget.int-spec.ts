@@ -24,7 +24,7 @@ beforeAll(async () => (program = await buildProgram()));
 afterAll(() => program.remove());
 
 let folder: string;
-let keeper: string[];
+let maintenanceOptions: string[];
 beforeEach(() => {
   folder = mkdtempSync(path.join(tmpdir(), 'cli-forget-'));
   cpSync(path.resolve(import.meta.dirname, '../../../test/released/format-1'), folder, { recursive: true });
@@ -37,34 +37,34 @@ beforeEach(() => {
       utimesSync(path.join(clusters, cluster, 'snapshots', id), time, time);
     }
   }
-  keeper = ['--store', path.join(folder, 'store'), '--keeper-key-file', path.join(folder, 'keeper.key')];
+  maintenanceOptions = ['--store', path.join(folder, 'store'), '--keeper-key-file', path.join(folder, 'keeper.key')];
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const listed = async (...more: readonly string[]): Promise<string[]> =>
-  (await program.json<{ snapshot: string }[]>(['snapshots', '--cluster', 'prod', ...keeper, ...more])).map(
+  (await program.json<{ snapshot: string }[]>(['snapshots', '--cluster', 'prod', ...maintenanceOptions, ...more])).map(
     ({ snapshot }) => snapshot,
   );
 
 describe('retention in a store from an earlier release', () => {
   it('previews the rules, forgets, undoes, and prunes', async () => {
-    const shown = await program.run(['forget', '--keep-last', '1', '--dry-run', ...keeper]);
+    const shown = await program.run(['forget', '--keep-last', '1', '--dry-run', ...maintenanceOptions]);
     expect(shown.code).toBe(0);
     expect(shown.stdout).toMatch(new RegExp(`${first} +prod .* forget +no rule keeps it`));
     expect(shown.stdout).toMatch(new RegExp(`${newest} +prod .* keep +newest, newest verified, last`));
     expect(shown.stdout).toContain('would keep 3 snapshots and forget 2; nothing was changed');
     expect(await listed()).toEqual([first, second, newest]);
 
-    const done = await program.json<Planned>(['forget', '--keep-last', '1', '--cluster', 'prod', ...keeper]);
+    const done = await program.json<Planned>(['forget', '--keep-last', '1', '--cluster', 'prod', ...maintenanceOptions]);
     expect(done.clusters[0]!.forgotten).toEqual([first, second]);
     expect(await listed()).toEqual([newest]);
     expect(await listed('--forgotten')).toEqual([first, second]);
-    await program.json(['forget', '--undo', second, ...keeper]);
+    await program.json(['forget', '--undo', second, ...maintenanceOptions]);
     expect(await listed()).toEqual([second, newest]);
 
     const pruned = await program.json<{ clusters: { cluster: string; removed: string[] }[] }>([
       'prune',
-      ...keeper,
+      ...maintenanceOptions,
     ]);
     expect(pruned.clusters.map(({ removed }) => removed).flat()).toEqual([first]);
     expect(await listed('--forgotten')).toEqual([]);
@@ -80,8 +80,8 @@ describe('retention in a store from an earlier release', () => {
   });
 
   it('keeps pinned snapshots and the newest one, even if they are named by id', async () => {
-    await program.json(['pin', first, ...keeper]);
-    const shown = await program.run(['snapshots', ...keeper]);
+    await program.json(['pin', first, ...maintenanceOptions]);
+    const shown = await program.run(['snapshots', ...maintenanceOptions]);
     expect(shown.stdout).toMatch(new RegExp(`${first} .* pinned$`, 'm'));
     const { clusters } = await program.json<Planned>([
       'forget',
@@ -89,18 +89,18 @@ describe('retention in a store from an earlier release', () => {
       '1',
       '--cluster',
       'prod',
-      ...keeper,
+      ...maintenanceOptions,
     ]);
     expect(clusters[0]!.forgotten).toEqual([second]);
     for (const [words, reason] of [
       [['forget', first], 'is pinned and cannot be forgotten'],
       [['forget', newest], 'is the newest snapshot of its cluster and cannot be forgotten'],
     ] as const) {
-      const refused = await program.run([...words, ...keeper]);
+      const refused = await program.run([...words, ...maintenanceOptions]);
       expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining(reason)]);
     }
-    await program.json(['pin', first, '--undo', ...keeper]);
-    expect((await program.run(['forget', first, ...keeper])).code).toBe(0);
+    await program.json(['pin', first, '--undo', ...maintenanceOptions]);
+    expect((await program.run(['forget', first, ...maintenanceOptions])).code).toBe(0);
   });
 
   it.each<[string[], number, string]>([
@@ -124,7 +124,7 @@ describe('retention in a store from an earlier release', () => {
     ],
     [['pin', newest, '--until', '2020-01-01'], 2, 'is in the past'],
   ])('refuses %j', async (words, code, sentence) => {
-    const refused = await program.run([...words, ...keeper]);
+    const refused = await program.run([...words, ...maintenanceOptions]);
     expect([refused.code, refused.stderr]).toEqual([code, expect.stringContaining(sentence)]);
     const lines = refused.stderr.trim().split('\n');
     expect(lines).toEqual([...new Set(lines)]);

@@ -72,12 +72,12 @@ await describeWith(
     }
 
     it('needs no more sequential round trips for a first backup than documented', async () => {
-      let turns = await countRoundTrips('store-0');
+      let roundTrips = await countRoundTrips('store-0');
       // A busy machine can only increase the count, so the best of several runs is used.
-      for (let i = 1; i < 20 && turns >= MAX_ROUND_TRIPS; i++)
-        turns = Math.min(await countRoundTrips(`store-${i}`), turns);
-      expect(turns).toBeGreaterThan(20);
-      expect(turns).toBeLessThan(MAX_ROUND_TRIPS);
+      for (let i = 1; i < 20 && roundTrips >= MAX_ROUND_TRIPS; i++)
+        roundTrips = Math.min(await countRoundTrips(`store-${i}`), roundTrips);
+      expect(roundTrips).toBeGreaterThan(20);
+      expect(roundTrips).toBeLessThan(MAX_ROUND_TRIPS);
     });
 
     it('is recognised as the same store under another path', async () => {

@@ -22,7 +22,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   let cluster: EtcdCluster;
   let client: EtcdClient;
   let full: SnapshotDocument;
-  let light: SnapshotDocument;
+  let incremental: SnapshotDocument;
   const at = (...names: string[]): string => path.join(folder, ...names);
   const owner = (): string[] => ['--identity-file', at('me.key')];
   const json = <T>(...words: readonly string[]): Promise<T> =>
@@ -39,7 +39,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   async function goOn(): Promise<SnapshotDocument> {
     await client.put('/registry/pods/shop/web', `${Math.random()}`);
     const next = await backUp();
-    expect(next).toMatchObject({ proof: 'proven', full: full.snapshot, parent: light.snapshot });
+    expect(next).toMatchObject({ proof: 'proven', full: full.snapshot, parent: incremental.snapshot });
     return next;
   }
 
@@ -60,11 +60,11 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
     await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
     for (let i = 0; i < 100; i++) await client.put(`/registry/pods/shop/${i}`, 'x'.repeat(500));
     await encrypt('one', 'key1');
-    full = light = await backUp();
+    full = incremental = await backUp();
     const compacted = await encrypt('two', 'key2');
-    light = await goOn();
+    incremental = await goOn();
     await client.compact(compacted, true);
-    light = await goOn();
+    incremental = await goOn();
   });
   afterAll(async () => {
     program.remove();
@@ -73,28 +73,28 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   });
 
   it('record which Kubernetes encryption keys their values need', () => {
-    expect(light.kubernetes!.encrypted.map(({ key }) => key)).toEqual(['key1', 'key2']);
+    expect(incremental.kubernetes!.encrypted.map(({ key }) => key)).toEqual(['key1', 'key2']);
   });
 
   it('can be copied without their parents, also to cold storage with locks', async () => {
     await server.makeBucket('locked', { objectLock: true });
     const url = `${server.url('locked', 'etcd')}&lock=governance:1d&chunk-class=GLACIER`;
     await program.json(['init', url, '--copy-keys-from', at('store')], { env: server.credentials });
-    await json('copy', light.snapshot, '--from', at('store'), '--to', url);
-    expect(await json('snapshots', '--store', url)).toMatchObject([{ snapshot: light.snapshot }]);
-    await expectRestored(url, light);
+    await json('copy', incremental.snapshot, '--from', at('store'), '--to', url);
+    expect(await json('snapshots', '--store', url)).toMatchObject([{ snapshot: incremental.snapshot }]);
+    await expectRestored(url, incremental);
   });
 
   it('continue after all earlier snapshots are pruned, and pass a drill', async () => {
     const older = await json<readonly SnapshotDocument[]>('snapshots', '--store', at('store'));
-    const ids = older.map(({ snapshot }) => snapshot).filter((id) => id !== light.snapshot);
+    const ids = older.map(({ snapshot }) => snapshot).filter((id) => id !== incremental.snapshot);
     await json('forget', ...ids, '--store', at('store'), '--prune');
     expect(await json('snapshots', '--store', at('store'))).toHaveLength(1);
-    light = await goOn();
+    incremental = await goOn();
     expect(await json('check', '--store', at('store'), '--read-data')).toMatchObject({ sound: true });
     const programs = ['--etcd', etcdTools.etcd, '--etcdutl', etcdTools.etcdutl!];
     expect(await json('drill', '--store', at('store'), ...programs)).toMatchObject({
-      drills: [{ passed: true, revision: light.revision }],
+      drills: [{ passed: true, revision: incremental.revision }],
     });
   });
 
@@ -106,17 +106,17 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
       rmSync(at('store', 'clusters', ofCluster!, 'chunks', name));
     await json('repair', '--store', at('store'), '--from', at('copy'), '--yes');
     expect(await json('check', '--store', at('store'), '--read-data')).toMatchObject({ sound: true });
-    await expectRestored(at('store'), light);
-    light = await goOn();
+    await expectRestored(at('store'), incremental);
+    incremental = await goOn();
   });
 
   it('can be restored after a key rotation, which forces one full snapshot', async () => {
     await json('keys', 'rotate', '--store', at('store'));
-    const before = light;
-    full = light = await backUp();
+    const before = incremental;
+    full = incremental = await backUp();
     expect(full).toMatchObject({ proof: 'proven', full: null });
-    light = await goOn();
+    incremental = await goOn();
     await expectRestored(at('store'), before);
-    await expectRestored(at('store'), light);
+    await expectRestored(at('store'), incremental);
   });
 });

@@ -102,8 +102,8 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
         JSON.stringify({ ...claim, kind: 'PersistentVolumeClaim' }),
       );
       // Talos names its key `key2`.
-      const sealed = Buffer.from(ENCRYPTED.values[ACCOUNT]!, 'base64').toString('latin1');
-      await client.put(ACCOUNT, Buffer.from(sealed.replace(':key1:', ':key2:'), 'latin1'));
+      const ciphertext = Buffer.from(ENCRYPTED.values[ACCOUNT]!, 'base64').toString('latin1');
+      await client.put(ACCOUNT, Buffer.from(ciphertext.replace(':key1:', ':key2:'), 'latin1'));
       await client.put('/registry/secrets/shop/shut', 'k8s:enc:aescbc:v1:key1:0123456789abcdef');
       await fillKube(client, { scale: 0.01 });
       await cluster.etcdctl(['snapshot', 'save', file], { member: 0 });

@@ -38,10 +38,10 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {
     // A terminal that closes can send several hangups, and none of them may cut the cleanup short.
     if (signal === 'SIGHUP' && (ignoresHangups || controller.signal.aborted)) return;
-    const interrupted = new Interrupted(signal);
+    const interruption = new Interrupted(signal);
     const exitNow = (): void => {
       if (!hasAnswered) reportInterrupt();
-      process.exit(interrupted.exitCode);
+      process.exit(interruption.exitCode);
     };
     // A second signal exits immediately.
     if (controller.signal.aborted) {
@@ -49,7 +49,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       return;
     }
     interruptedAt = performance.now();
-    controller.abort(interrupted);
+    controller.abort(interruption);
     setTimeout(exitNow, GRACE_MS).unref();
   });
 }

@@ -15,7 +15,7 @@ import { flagName, type Option } from './options/option.ts';
 import { PROGRAM, version } from './version.ts';
 
 /** Runs the command that the parser has selected. */
-type Invoke = (definition: CommandDefinition, given: Command, positional: readonly string[]) => Promise<void>;
+type Invoke = (definition: CommandDefinition, parsedCommand: Command, positional: readonly string[]) => Promise<void>;
 
 interface ProgramOutput {
   readonly writeOut: (text: string) => void;
@@ -63,10 +63,10 @@ export function isHelpOrVersion(error: CommanderError): boolean {
 function findOrBuildGroup(program: Command, name: string, output: ProgramOutput): Command {
   const existing = program.commands.find((command) => command.name() === name);
   if (existing !== undefined) return existing;
-  const about = commandGroups[name] ?? 'former names of commands that are now under `services`';
+  const description = commandGroups[name] ?? 'former names of commands that are now under `services`';
   return applyParserSettings(new Command(name), output)
-    .summary(about)
-    .description(describeCommand({ about }))
+    .summary(description)
+    .description(describeCommand({ about: description }))
     .helpCommand(false);
 }
 
@@ -93,8 +93,8 @@ function buildCommand(
     for (const each of buildOptions(key, option))
       command.addOption(each.helpGroup(`${groupHeading(option.group)}:`));
   }
-  return command.action(async (...given: unknown[]) => {
-    const positional = given
+  return command.action(async (...actionArguments: unknown[]) => {
+    const positional = actionArguments
       .slice(0, definition.arguments.length)
       // A variadic argument arrives as an array.
       .flat()
@@ -109,14 +109,14 @@ function buildOptions(key: string, option: Option<unknown>): CommanderOption[] {
   return [key, ...aliases].flatMap((name) => {
     const flag = flagName(name);
     const flags = letter === undefined || name !== key ? flag : `-${letter}, ${flag}`;
-    const built = new CommanderOption(
+    const commanderOption = new CommanderOption(
       kind === 'flag' ? flags : `${flags} <${placeholder!}>`,
       describeOption(option),
     ).hideHelp(hidden || name !== key);
     if (kind === 'list')
-      built.argParser((text: string, before?: readonly string[]) => [...(before ?? []), text]);
+      commanderOption.argParser((text: string, before?: readonly string[]) => [...(before ?? []), text]);
     const spellings =
-      kind === 'flag' ? [built, new CommanderOption(`--no-${flag.slice(2)}`).hideHelp()] : [built];
+      kind === 'flag' ? [commanderOption, new CommanderOption(`--no-${flag.slice(2)}`).hideHelp()] : [commanderOption];
     // Commander stores a value under `attributeName()`, so all spellings set the same option.
     return spellings.map((each) => Object.assign(each, { attributeName: () => key }));
   });

@@ -76,10 +76,10 @@ describe('the commands that the API suggests', () => {
           .map((line) => line.replace(/\s+# .*$/, ''))
           .filter((line) => line !== ''),
       );
-      const told = splitLines(ways[0]!.steps.map(({ command }) => command)).map(toManualForm);
+      const suggestedCommands = splitLines(ways[0]!.steps.map(({ command }) => command)).map(toManualForm);
       expect(onPage.length).toBeGreaterThan(1);
       // The page describes some steps in prose, such as stopping a service.
-      expect([...new Set(told.filter((line) => onPage.includes(line)))]).toEqual([...new Set(onPage)]);
+      expect([...new Set(suggestedCommands.filter((line) => onPage.includes(line)))]).toEqual([...new Set(onPage)]);
     },
   );
 });

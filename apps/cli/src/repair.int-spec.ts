@@ -31,7 +31,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   let program: Program;
   let folder: string;
   let owner: string[];
-  let keeper: string[];
+  let maintenanceOptions: string[];
   let prod: { readonly snapshot: string; readonly statusHash: number };
   const at = (...names: string[]): string => path.join(folder, ...names);
 
@@ -44,8 +44,8 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     cpSync(RELEASED, folder, { recursive: true });
     for (const file of ['identity.txt', 'keeper.key', 'writer.key']) chmodSync(at(file), 0o600);
     owner = ['--store', at('store'), '--identity-file', at('identity.txt')];
-    keeper = ['--store', at('store'), '--keeper-key-file', at('keeper.key')];
-    prod = (await program.json<(typeof prod)[]>(['snapshots', ...keeper, '--cluster', 'prod']))[0]!;
+    maintenanceOptions = ['--store', at('store'), '--keeper-key-file', at('keeper.key')];
+    prod = (await program.json<(typeof prod)[]>(['snapshots', ...maintenanceOptions, '--cluster', 'prod']))[0]!;
   });
   afterEach(() => {
     rmSync(folder, { recursive: true, force: true });
@@ -63,20 +63,20 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   }
 
   it('checks part of the store, and shows the results of earlier checks', async () => {
-    const quick = await program.json<CheckDocument>(['check', ...keeper, '--quick']);
+    const quick = await program.json<CheckDocument>(['check', ...maintenanceOptions, '--quick']);
     expect(quick.listed.objects).toBeGreaterThan(3);
-    expect(await program.json(['check', ...keeper, '--read-all-within', '30d'])).toMatchObject({
+    expect(await program.json(['check', ...maintenanceOptions, '--read-all-within', '30d'])).toMatchObject({
       sound: true,
     });
-    const reported = await program.run(['check', ...keeper, '--last', '--cluster', 'prod']);
+    const reported = await program.run(['check', ...maintenanceOptions, '--last', '--cluster', 'prod']);
     expect(reported).toMatchObject({ code: 0, stdout: expect.stringMatching(/prod .*intact/) as string });
     lose('tables');
-    expect((await program.run(['check', ...keeper, '--quick'])).code).toBe(1);
-    expect(await program.run(['check', ...keeper, '--last'])).toMatchObject({
+    expect((await program.run(['check', ...maintenanceOptions, '--quick'])).code).toBe(1);
+    expect(await program.run(['check', ...maintenanceOptions, '--last'])).toMatchObject({
       code: 1,
       stdout: expect.stringMatching(/prod .*problem[\s\S]*missing: .*tables/) as string,
     });
-    const both = await program.run(['check', ...keeper, '--quick', '--read-all-within', '30d']);
+    const both = await program.run(['check', ...maintenanceOptions, '--quick', '--read-all-within', '30d']);
     expect(both).toMatchObject({ code: 2, stderr: expect.stringContaining('exclude each other') as string });
   });
 
@@ -142,7 +142,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   it.each([
     ['rows', SHARED_ROWS, /has permanently lost 26 of 54 rows/],
     ['other buckets', BUCKETS, /has permanently lost all buckets but `key`/],
-  ])('reports permanent losses, and etcd starts on the remaining data: %s', async (_, digest, says) => {
+  ])('reports permanent losses, and etcd starts on the remaining data: %s', async (_, digest, expectedMessage) => {
     lose('chunks', digest);
     await program.json(['repair', ...owner, '--yes']);
     const { sound, incomplete } = await program.json<CheckDocument>(['check', ...owner]);
@@ -152,7 +152,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     const words = ['restore', SECOND, ...owner, '--cluster', 'prod', '--output', at('left.db')];
     expect(await program.run(words)).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(says) as string,
+      stderr: expect.stringMatching(expectedMessage) as string,
     });
     const { file, warnings } = await program.json<Restored>([...words, '--allow-incomplete']);
     expect(warnings[0]).toMatch(/are lost/);

@@ -35,8 +35,8 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     program.json<SnapshotDocument>([
       ...['backup', ...owner(), '--cluster', 'prod', '--endpoints', cluster.endpoints.join(',')],
     ]);
-  const valueAt = async (...moment: readonly string[]): Promise<string> => {
-    const { stdout, stderr, code } = await program.run(['get', 'latest', KEY, ...owner(), ...moment]);
+  const valueAt = async (...pointArguments: readonly string[]): Promise<string> => {
+    const { stdout, stderr, code } = await program.run(['get', 'latest', KEY, ...owner(), ...pointArguments]);
     return code === 0 ? stdout : stderr;
   };
   /** Runs a suggested restore command with another output file. */
@@ -122,9 +122,9 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     const restore = (name: string, ...more: readonly string[]) =>
       program.run(['restore', 'latest', ...owner(), ...more, '--output', path.join(folder, name)]);
     const { revision } = written.at(-1)!;
-    const said = `the change log has newer changes than this snapshot, up to revision ${revision} at `;
+    const expectedWarning = `the change log has newer changes than this snapshot, up to revision ${revision} at `;
     const { stderr, code } = await restore('latest.db');
-    expect({ stderr, code }).toEqual({ code: 0, stderr: expect.stringContaining(said) as string });
+    expect({ stderr, code }).toEqual({ code: 0, stderr: expect.stringContaining(expectedWarning) as string });
     const [, ...words] = /(--time) (now) to include them/.exec(stderr)!;
     expect(await restore('followed.db', ...words)).toMatchObject({
       code: 0,
@@ -134,12 +134,12 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
 
   it('are listed as restore points, with working commands', async () => {
     const { revision, at } = written[1]!;
-    const moments = (...more: readonly string[]) =>
+    const listRestorePoints = (...more: readonly string[]) =>
       program.json<readonly Record<string, unknown>[]>(['moments', ...owner(), ...more]);
-    expect(await moments()).toMatchObject([{ from: 1, to: written.at(-1)!.revision }]);
-    const [byRevision] = await moments('--revision', `${revision}`);
+    expect(await listRestorePoints()).toMatchObject([{ from: 1, to: written.at(-1)!.revision }]);
+    const [byRevision] = await listRestorePoints('--revision', `${revision}`);
     expect(await restoreBy(String(byRevision!['command']), 'by-revision.db')).toMatchObject({ revision });
-    const [byTime] = await moments('--at', at.toISOString());
+    const [byTime] = await listRestorePoints('--at', at.toISOString());
     const { command } = byTime!['followed'] as { readonly command: string };
     expect(await restoreBy(command, 'by-time.db')).toMatchObject({ revision });
   });
@@ -190,11 +190,11 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   });
 
   it('are counted by `restore-points` under a prefix, including short-lived keys', async () => {
-    const [, followed, ...others] = await program.json<readonly object[]>(['moments', '/app/', ...owner()]);
+    const [, changeLogRange, ...others] = await program.json<readonly object[]>(['moments', '/app/', ...owner()]);
     const last = written.at(-1)!;
     const time = last.at.toISOString();
     const revisions = { from: written[0]!.revision, to: last.revision };
-    expect(followed).toMatchObject({
+    expect(changeLogRange).toMatchObject({
       snapshot: first.snapshot,
       after: first.time,
       time,
@@ -208,16 +208,16 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   it('are listed by `log` with their times, and with a command to restore a deleted key', async () => {
     const log = (key: string) =>
       program.json<readonly Record<string, unknown>[]>(['log', key, ...owner(), '--cluster', 'prod']);
-    const followed = written.map(({ revision, at }) => ({
+    const changeLogPoints = written.map(({ revision, at }) => ({
       revision,
       snapshot: first.snapshot,
       written: at.toISOString(),
     }));
     const four = { revision: written.at(-1)!.revision + 1, written: null };
     const backedUp = { revision: first.revision, written: null, snapshot: first.snapshot };
-    expect(await log(KEY)).toMatchObject([backedUp, ...followed.slice(0, 3), four]);
+    expect(await log(KEY)).toMatchObject([backedUp, ...changeLogPoints.slice(0, 3), four]);
     const [came, went] = await log(GONE);
-    expect([came, went]).toMatchObject([followed[3]!, { ...followed[4]!, deleted: true }]);
+    expect([came, went]).toMatchObject([changeLogPoints[3]!, { ...changeLogPoints[4]!, deleted: true }]);
     const [, ...words] = String(went!['command']).split(' ');
     expect((await program.run([...words, ...owner()])).stdout).toBe('here');
     const { stdout } = await program.run(['log', GONE, ...owner()]);

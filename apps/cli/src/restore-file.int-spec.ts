@@ -122,34 +122,34 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
   });
 
   it('`restore-points` lists the restore points with working commands', async () => {
-    const moments = ['moments', '--store', at('store'), '--identity-file', at('me.key')];
-    const all = await program.json(moments);
+    const restorePointsCommand = ['moments', '--store', at('store'), '--identity-file', at('me.key')];
+    const all = await program.json(restorePointsCommand);
     expect(all).toMatchObject([
       { from: 1, to: first.revision, beginsAfter: null, ends: first.time },
       { from: first.revision + 3, to: last.revision, beginsAfter: first.time, ends: last.time },
     ]);
-    expect((await program.run(moments)).stdout).toMatch(/^CLUSTER .*\nprod .*\nprod /);
+    expect((await program.run(restorePointsCommand)).stdout).toMatch(/^CLUSTER .*\nprod .*\nprod /);
 
     // The first snapshot's time is just after its last revision.
-    const [found] = await program.json<JsonOutput[]>([...moments, '--at', first.time]);
+    const [found] = await program.json<JsonOutput[]>([...restorePointsCommand, '--at', first.time]);
     expect(found).toMatchObject({
       before: { snapshot: first.snapshot, revision: first.revision },
       after: { snapshot: last.snapshot, from: first.revision + 3, to: last.revision },
     });
-    const since = await program.run([...moments, '--at', last.time]);
+    const since = await program.run([...restorePointsCommand, '--at', last.time]);
     expect(since.stdout).toMatch(/snapshot after +none.*`etcd-kloset backup` now/);
 
     // The suggested command finds the deletion.
-    const { stdout } = await program.run([...moments, '--at', first.time]);
+    const { stdout } = await program.run([...restorePointsCommand, '--at', first.time]);
     const advised = /etcd-kloset (get .* --all-versions)/.exec(stdout)![1]!.replace('KEY', DELETED);
-    const versions = await program.json<object[]>([...advised.split(' '), ...moments.slice(1)]);
+    const versions = await program.json<object[]>([...advised.split(' '), ...restorePointsCommand.slice(1)]);
     expect(versions.at(-1)).toMatchObject({ revision: last.revision, deleted: true });
 
     const wanted = String(last.revision - 1);
-    const [holder] = await program.json<JsonOutput[]>([...moments, '--revision', wanted]);
+    const [holder] = await program.json<JsonOutput[]>([...restorePointsCommand, '--revision', wanted]);
     const words = holder!.command.replace('snapshot.db', at('told.db')).split(' ').slice(1);
     expect(await program.json(words)).toMatchObject({ snapshot: last.snapshot, revision: last.revision - 1 });
-    const lost = await program.run([...moments, '--revision', String(first.revision + 1)]);
+    const lost = await program.run([...restorePointsCommand, '--revision', String(first.revision + 1)]);
     expect(lost).toMatchObject({ code: 1, stdout: '' });
     expect(lost.stderr).toContain(
       `${first.revision} (snapshot ${first.snapshot} of prod) and ${first.revision + 3}`,

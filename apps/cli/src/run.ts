@@ -48,11 +48,11 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   const output = { writeOut: answers.write, writeErr: errors.write, columns: stderr.columns };
   const runAction = async (
     definition: CommandDefinition,
-    given: Command,
+    parsedCommand: Command,
     positional: readonly string[],
   ): Promise<void> => {
-    const environment = await addHostConfiguration(definition, given, host.environment);
-    const resolved = resolveOptions(definition.options, given, environment);
+    const environment = await addHostConfiguration(definition, parsedCommand, host.environment);
+    const resolved = resolveOptions(definition.options, parsedCommand, environment);
     json = resolved.values['json'] === true;
     const { values, sourceOf } = await resolveKeys(resolved, environment, signal);
     const report = await createReporter({
@@ -119,11 +119,11 @@ async function runInnerCommand(words: readonly string[], host: Host): Promise<Co
 /** A command that needs a store and names none uses the configuration of this host. */
 async function addHostConfiguration(
   { options }: CommandDefinition,
-  given: Command,
+  parsedCommand: Command,
   environment: Environment,
 ): Promise<Environment> {
   const namesStore =
-    given.getOptionValue('store') !== undefined || Boolean(environment[variableName('store')]);
+    parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[variableName('store')]);
   if (options['store']?.required !== true || namesStore) return environment;
   const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
   // The storage and HTTP libraries read their credentials and proxies from the process.
@@ -153,11 +153,11 @@ function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => P
   return async (question) => {
     const terminal = createInterface({ input: stdin, output: stderr });
     // End of input (^D) counts as an empty answer.
-    const ended = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
+    const endOfInput = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
     // readline intercepts ^C during a prompt, so the signal is raised again.
     terminal.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
-      return await Promise.race([terminal.question(printable(question), { signal }), ended]);
+      return await Promise.race([terminal.question(printable(question), { signal }), endOfInput]);
     } finally {
       terminal.close();
     }
@@ -170,9 +170,9 @@ export function wantsJson(words: readonly string[], environment: Environment): b
 }
 
 /** Returns the leading words that name a command. */
-function findCommandPath([word, ...more]: readonly string[], parent: Command): string[] {
+function findCommandPath([word, ...remainingWords]: readonly string[], parent: Command): string[] {
   const command = parent.commands.find((each) => each.name() === word);
-  return command === undefined ? [] : [command.name(), ...findCommandPath(more, command)];
+  return command === undefined ? [] : [command.name(), ...findCommandPath(remainingWords, command)];
 }
 
 /** Commander's messages start with "error: " and may have a suggestion on a second line. */

@@ -275,8 +275,8 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const all = await program.json<{ snapshot: string; revision: number }[]>(['snapshots', ...store]);
     const { revision } = all.find(({ snapshot }) => snapshot === many)!;
     const later = await program.json<{ snapshot: string }>(['backup', ...to]);
-    const moment = [later.snapshot, 'many/', '--revision', String(revision)];
-    const begun = await program.run(['write-back', ...moment, ...changes]);
+    const pointArguments = [later.snapshot, 'many/', '--revision', String(revision)];
+    const begun = await program.run(['write-back', ...pointArguments, ...changes]);
     expect(begun.stderr).toContain('If that was interrupted, add --resume');
   });
 

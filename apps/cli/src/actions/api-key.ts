@@ -22,17 +22,17 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
       'This key can use the secret files of all clusters, whatever their labels. Create it with --secrets-folder instead.',
     );
   }
-  const more = {
+  const optionalSettings = {
     ...(secretsFolder !== undefined && { secretsFolder }),
     ...(keyPrefix.length > 0 && { keyPrefixes: keyPrefix }),
     ...(showSecrets !== undefined && { showSecrets }),
   };
-  report.answer({ name, role, clusters: labels, ...more, key: token, hash }, () =>
+  report.answer({ name, role, clusters: labels, ...optionalSettings, key: token, hash }, () =>
     [
       `The API key (it is not shown again):\n\n  ${token}\n`,
       'Add this entry to etcd-kloset.yaml:\n',
       ...formatConfigEntry(name, role, hash, labels),
-      ...Object.entries(more).map(([setting, given]) => `      ${setting}: ${JSON.stringify(given)}`),
+      ...Object.entries(optionalSettings).map(([setting, settingValue]) => `      ${setting}: ${JSON.stringify(settingValue)}`),
     ].join('\n'),
   );
   return Promise.resolve(0);

@@ -3,7 +3,7 @@ import { type Report } from '../output/report.ts';
 import { collectLabels, reportBackupResult, createStageTimer } from './backup-result.ts';
 
 function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
-  const said = {
+  const messages = {
     notes: [] as string[],
     warnings: [] as string[],
     shouted: [] as string[],
@@ -12,13 +12,13 @@ function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
   const report: Report = {
     json: true,
     isTerminal: false,
-    note: (sentence) => said.notes.push(sentence),
-    warn: (sentence) => said.warnings.push(sentence),
-    explain: (text) => said.notes.push(text),
-    warnLoudly: (sentences) => said.shouted.push(...sentences),
+    note: (sentence) => messages.notes.push(sentence),
+    warn: (sentence) => messages.warnings.push(sentence),
+    explain: (text) => messages.notes.push(text),
+    warnLoudly: (sentences) => messages.shouted.push(...sentences),
     progress: () => undefined,
-    answer: (document) => said.documents.push(document),
-    done: (document) => said.documents.push(document),
+    answer: (document) => messages.documents.push(document),
+    done: (document) => messages.documents.push(document),
     list: () => Promise.resolve(0),
     pieces: () => Promise.resolve(),
     data: () => Promise.resolve(),
@@ -35,7 +35,7 @@ function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
     attachments: [],
     ...fields,
   } as unknown as SnapshotSummary;
-  return { exitCode: reportBackupResult(summary, report, createStageTimer(), { isProofRequired }), ...said };
+  return { exitCode: reportBackupResult(summary, report, createStageTimer(), { isProofRequired }), ...messages };
 }
 
 describe('the result of a backup', () => {
@@ -56,14 +56,14 @@ describe('the result of a backup', () => {
   });
 
   it('warns about an unverified snapshot, unless it is an imported file', () => {
-    const unproven = { proof: 'unproven', proofReason: 'no quorum' } as const;
-    expect(reported(unproven)).toMatchObject({
+    const unverifiedProof = { proof: 'unproven', proofReason: 'no quorum' } as const;
+    expect(reported(unverifiedProof)).toMatchObject({
       exitCode: 0,
       warnings: [expect.stringContaining('no quorum') as string],
     });
     // With `--require-proof`, an error replaces the warning.
-    expect(reported(unproven, true)).toMatchObject({ warnings: [] });
-    expect(reported({ ...unproven, source: 'file' })).toMatchObject({ exitCode: 0, warnings: [] });
+    expect(reported(unverifiedProof, true)).toMatchObject({ warnings: [] });
+    expect(reported({ ...unverifiedProof, source: 'file' })).toMatchObject({ exitCode: 0, warnings: [] });
   });
 
   it('accepts a repeated label only with the same value', () => {

@@ -62,7 +62,7 @@ export async function takeSnapshot(
   invocation: Pick<BackupInvocation, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
   connection: EtcdConnection,
   { stageDone }: StageClock,
-  more: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'isFollowed' | 'onGap'> = {},
+  extraOptions: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'isFollowed' | 'onGap'> = {},
 ): Promise<SnapshotSummary> {
   const { options, report, signal } = invocation;
   const labels = collectLabels(options.label);
@@ -75,7 +75,7 @@ export async function takeSnapshot(
       connection,
       proof: options.proof,
       labels,
-      ...more,
+      ...extraOptions,
       attach: options.attach,
       attachPreset: options.attachPreset,
       attachRoot: options.attachRoot,

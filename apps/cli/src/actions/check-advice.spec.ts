@@ -42,12 +42,12 @@ describe('the advice for a damaged store', () => {
   });
 
   it('is to back up and repair if change-log segments are damaged', () => {
-    const followed = { object: 'followed/a/b', kind: 'followed', neededBy: [] } as const;
-    expect(stepsFor(followed)).toMatch(
+    const changeLogProblem = { object: 'followed/a/b', kind: 'followed', neededBy: [] } as const;
+    expect(stepsFor(changeLogProblem)).toMatch(
       /^The revisions in the damaged change-log segments .*: etcd-kloset repair --store \/srv\/it --key-file FILE$/,
     );
     expect(
-      listRepairSteps({ problems: [problem({}), problem(followed)], noted: [] }, '/srv/it', true),
+      listRepairSteps({ problems: [problem({}), problem(changeLogProblem)], noted: [] }, '/srv/it', true),
     ).toHaveLength(3);
   });
 

@@ -29,33 +29,33 @@ export function listRepairSteps(
   isNoted: boolean,
 ): string[] {
   // A corrupt backup copy of the key files needs no action: a new one is written within a week.
-  const all = problems.filter(
+  const generalProblems = problems.filter(
     ({ problem, kind }) => !HAS_OWN_ADVICE.has(problem) && kind !== 'epoch' && kind !== 'roots',
   );
   const steps: string[] = [];
-  if (all.some(({ problem }) => problem === 'unreadable')) {
+  if (generalProblems.some(({ problem }) => problem === 'unreadable')) {
     steps.push(
       'Inspect the disk, the mount and the permissions first, then check again: an unreadable object may be intact.',
     );
   }
   // Neither `backup` nor `copy` can open a store without `kloset.json`, so it gets a step of its own.
-  const lost = all.filter(({ kind }) => kind !== 'store' && kind !== 'followed');
-  if (all.some(({ kind }) => kind === 'store')) {
+  const snapshotProblems = generalProblems.filter(({ kind }) => kind !== 'store' && kind !== 'followed');
+  if (generalProblems.some(({ kind }) => kind === 'store')) {
     steps.push(
       `Restore ${STORE_FILE} with the storage's own tools, from a copy or a backup of this store. Any old copy will do, because the file never changes. Then check again.`,
     );
   }
-  const last = all.some(({ kind }) => kind === 'followed')
+  const last = generalProblems.some(({ kind }) => kind === 'followed')
     ? [
         `The revisions in the damaged change-log segments cannot be restored. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${commandForStore('repair', store)} --key-file FILE`,
       ]
     : [];
-  if (lost.length === 0) return [...steps, ...last];
-  const broken = new Set(lost.flatMap(({ neededBy }) => neededBy));
-  if (lost.some(({ kind }) => STORED_AGAIN.has(kind))) {
+  if (snapshotProblems.length === 0) return [...steps, ...last];
+  const broken = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
+  if (snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind))) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
     const isUnknown =
-      !isNoted && lost.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
+      !isNoted && snapshotProblems.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
     if (isUnknown && noted.length === 0) {
       steps.push(
         `Record the damage, or the next backup will reuse the corrupt objects: ${commandForStore('check', store)} --key-file FILE`,
@@ -65,22 +65,22 @@ export function listRepairSteps(
       'Back up the cluster now. The new snapshot will be complete, because the backup stores the corrupt and missing data again.',
     );
   }
-  if (lost.some(({ kind }) => kind !== 'key')) {
-    const whose = broken.size === 0 ? 'the damage' : plural(broken.size, 'older snapshot');
-    const onlyKeyTells = isNoted
+  if (snapshotProblems.some(({ kind }) => kind !== 'key')) {
+    const subject = broken.size === 0 ? 'the damage' : plural(broken.size, 'older snapshot');
+    const keylessCheckNote = isNoted
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(
-      `Then repair ${whose}: \`${commandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${onlyKeyTells}`,
+      `Then repair ${subject}: \`${commandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
     );
     return [...steps, ...last];
   }
-  const which = broken.size === 0 ? 'The damaged objects' : plural(broken.size, 'older snapshot');
-  const damaged = lost.some(({ problem }) => problem !== 'missing')
+  const subject = broken.size === 0 ? 'The damaged objects' : plural(broken.size, 'older snapshot');
+  const damaged = snapshotProblems.some(({ problem }) => problem !== 'missing')
     ? 'delete the corrupt objects here, then run '
     : '';
   steps.push(
-    `${which} can be restored from a copy of this store, if there is one: ${damaged}${shellCommand([PROGRAM, 'copy', '--from'])} COPY ${shellCommand(['--to', storeArguments(store)[1]!])}`,
+    `${subject} can be restored from a copy of this store, if there is one: ${damaged}${shellCommand([PROGRAM, 'copy', '--from'])} COPY ${shellCommand(['--to', storeArguments(store)[1]!])}`,
   );
   return [...steps, ...last];
 }

@@ -39,24 +39,24 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
       const store = await openStore(storage, { onRecovered: () => undefined });
       const ring = await openGivenKey(store, 'read', { ...invocation, given: options });
       await requireCluster(store, ring, options.cluster);
-      const wanted = options.cluster?.normalize('NFC');
-      const found: Reports[] = [];
+      const requestedCluster = options.cluster?.normalize('NFC');
+      const clusterReports: Reports[] = [];
       for (const { cluster, name } of await listClusters(store, ring)) {
-        if (wanted !== undefined && name.normalize('NFC') !== wanted) continue;
+        if (requestedCluster !== undefined && name.normalize('NFC') !== requestedCluster) continue;
         const last = await readLastCheckReport(
           cluster,
           (await listClusterObjects(cluster, signal)).markers.report,
         );
         const reports = last === undefined ? [] : [last];
-        if (wanted !== undefined) {
+        if (requestedCluster !== undefined) {
           for (const id of last?.earlier.slice(0, MAX_REPORTS_SHOWN - 1) ?? []) {
-            const earlier = await readCheckReport(cluster, id);
-            if (earlier !== undefined) reports.push(earlier);
+            const earlierReport = await readCheckReport(cluster, id);
+            if (earlierReport !== undefined) reports.push(earlierReport);
           }
         }
-        found.push({ cluster: name, reports });
+        clusterReports.push({ cluster: name, reports });
       }
-      return found;
+      return clusterReports;
     },
   );
   // --json: with --last
@@ -90,7 +90,7 @@ function checkReportDocument({ id, time, sound, problems, found, ...report }: Ch
 }
 
 function formatCheckReports(clusters: readonly Reports[]): string {
-  const named = clusters.flatMap(({ reports: [last] }) => last?.found ?? []);
+  const reportedProblems = clusters.flatMap(({ reports: [last] }) => last?.found ?? []);
   return [
     formatTable(
       [
@@ -112,7 +112,7 @@ function formatCheckReports(clusters: readonly Reports[]): string {
             ]),
       ),
     ),
-    ...named.map(
+    ...reportedProblems.map(
       ({ object, problem, snapshots }) =>
         `${problemLabel(problem)}: ${object}, needed by ${plural(snapshots, 'snapshot')}`,
     ),

@@ -40,20 +40,20 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
   const readData = options.readData === true;
   requireCompatibleOptions(invocation);
   if (options.last === true) return showLastChecks(invocation);
-  const checked = await withStorage(
+  const checkOutcome = await withStorage(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const ring = await openKeyIfPossible(storage, invocation);
       if (options.thaw !== undefined || options.thawPlan === true) {
-        const frozen = await thawIfNeeded(buildThawRequest(storage, ring, invocation), invocation);
-        if (frozen !== undefined) return frozen;
+        const pendingThaw = await thawIfNeeded(buildThawRequest(storage, ring, invocation), invocation);
+        if (pendingThaw !== undefined) return pendingThaw;
       }
       // The lock test mostly waits for a few seconds, so it runs alongside the check.
       const trying = testObjectLocks(storage, { report, signal, isNew: false });
       trying.catch(() => undefined);
       const changeLogs = await verifyChangeLogs(storage, ring, invocation);
-      const found = await checkStore(
+      const checkResult = await checkStore(
         { storage },
         {
           ring,
@@ -70,37 +70,37 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         },
       );
       return {
-        result: found,
+        result: checkResult,
         verified: [...changeLogs.values()].flatMap((results) =>
           results.filter((each, index) => each.status === 'mismatch' || index === results.length - 1),
         ),
         locks: await trying,
         server: serverCapabilitiesDocument(storage),
         withKey: ring !== undefined,
-        names: found.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
+        names: checkResult.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
       };
     },
   );
-  if (typeof checked === 'number') return checked;
-  const { result, verified, locks, server, withKey, names } = checked;
+  if (typeof checkOutcome === 'number') return checkOutcome;
+  const { result, verified, locks, server, withKey, names } = checkOutcome;
   result.warnings.forEach(report.warn);
   const next = listRepairSteps(result, options.store, withKey && options.saveReport !== false);
   const mismatches = verified.filter(({ status }) => status === 'mismatch');
   for (const { snapshot, reason } of mismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);
-  const sound = result.sound && mismatches.length === 0;
+  const isIntact = result.sound && mismatches.length === 0;
   const changeLog = verified.map(({ snapshot, status, verifiedUpTo = null }) => ({
     snapshot,
     verification: status,
     verifiedUpTo,
   }));
-  report.answer({ readData, ...checkDocument(result, names), sound, changeLog, locks, next, server }, () =>
+  report.answer({ readData, ...checkDocument(result, names), sound: isIntact, changeLog, locks, next, server }, () =>
     [
       formatCheckResult(result, names, { readData, withKey, locks, next, server }),
       ...verified.map(describeChangeLogResult),
     ].join('\n'),
   );
-  if (result.sound) return sound ? 0 : 1;
+  if (result.sound) return isIntact ? 0 : 1;
   if (!report.json) {
     report.warn(`${plural(result.problems.length, 'problem')} in the store: ${describeImpact(result)}`);
   }
@@ -125,10 +125,10 @@ function requireCompatibleOptions({ options }: CheckInvocation): void {
     ['last', 'readAllWithin'],
     ['last', 'readData'],
   ] as const;
-  const both = exclusive.find(([one, other]) => isGiven[one] === true && isGiven[other] === true);
-  if (both === undefined) return;
-  const [one, other] = both.map(flagName);
-  throw new UsageError(`${one} and ${other} exclude each other.`, 'Give one of them.');
+  const conflictingPair = exclusive.find(([first, second]) => isGiven[first] === true && isGiven[second] === true);
+  if (conflictingPair === undefined) return;
+  const [first, second] = conflictingPair.map(flagName);
+  throw new UsageError(`${first} and ${second} exclude each other.`, 'Give one of them.');
 }
 
 /**
@@ -152,12 +152,12 @@ function buildThawRequest(
 ): ThawRequest {
   const planRetrieval = async (): Promise<ThawPlan> => {
     const folders = await storage.folders(CLUSTERS_PREFIX, { signal });
-    const named =
+    const clusterFolder =
       cluster === undefined || folders.includes(cluster)
         ? cluster
         : ring?.clusterIdOf(await resolveClusterName({ storage }, ring, cluster));
     const plans: ThawPlan[] = [];
-    for (const id of named === undefined ? folders : [named]) {
+    for (const id of clusterFolder === undefined ? folders : [clusterFolder]) {
       plans.push(await planThaw({ store: { storage, id: '', created: '' }, id }, 'all', { signal }));
     }
     return mergePlans(plans, storage.url);
@@ -173,14 +173,14 @@ async function openKeyIfPossible(
   storage: Storage,
   { options, sourceOf, environment, report, signal }: CheckInvocation,
 ): Promise<KeyRing | undefined> {
-  const use = { given: options, sourceOf, environment, report, signal };
+  const keyContext = { given: options, sourceOf, environment, report, signal };
   // The check itself reports objects that were read from older versions.
   const opening = buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report });
   const openWithoutWarnings = (): Promise<Store> =>
     openStore(storage, { ...opening, onRecovered: () => undefined });
-  if (options.readData === true) return openGivenKey(await openWithoutWarnings(), 'decrypt', use);
+  if (options.readData === true) return openGivenKey(await openWithoutWarnings(), 'decrypt', keyContext);
   try {
-    const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', use);
+    const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', keyContext);
     if (ring !== undefined || options.saveReport !== true) return ring;
   } catch (error) {
     if (!isKlosetError(error) || !ROOT_FILE_ERRORS.has(error.code)) throw error;
@@ -275,14 +275,14 @@ function formatCheckResult(
 ): string {
   const { sound, problems, objects, bytes, clusters, snapshots, orphans, frozen, noted, putBack } = result;
   const { listed, incomplete, gaps } = result;
-  const some = listed.objects === 0 ? 'every object' : 'the objects scheduled for this run';
-  const what = readData
+  const objectScope = listed.objects === 0 ? 'every object' : 'the objects scheduled for this run';
+  const checkScope = readData
     ? listed.objects === 0
       ? 'every object, every row and every hash'
       : 'the objects scheduled for this run, and their rows'
     : withKey
-      ? `${some} (with a key)`
-      : `${some} (without a key)`;
+      ? `${objectScope} (with a key)`
+      : `${objectScope} (without a key)`;
   return [
     ...problems.flatMap(({ object, problem, message, neededBy, cluster }) => [
       `${problemLabel(problem)}: ${object}${formatClusterSuffix(cluster, names)}`,
@@ -291,7 +291,7 @@ function formatCheckResult(
         ? []
         : [neededBy.length === 0 ? '  no snapshot needs it' : `  needed by ${neededBy.join(', ')}`]),
     ]),
-    `checked ${what}: ${plural(objects, 'object')}, ${formatBytes(bytes)}, ${plural(snapshots, 'snapshot')} of ${plural(clusters, 'cluster')}`,
+    `checked ${checkScope}: ${plural(objects, 'object')}, ${formatBytes(bytes)}, ${plural(snapshots, 'snapshot')} of ${plural(clusters, 'cluster')}`,
     ...(listed.objects === 0
       ? []
       : [

@@ -15,12 +15,12 @@ import { errorDocument } from '../output/failure.ts';
 import { plural } from '../output/format.ts';
 
 export const configCheck: Action<typeof configCheckOptions> = async (invocation) => {
-  const { arguments: given, environment, options, report, signal } = invocation;
+  const { arguments: positionals, environment, options, report, signal } = invocation;
   const config = ((): ReturnType<typeof loadConfiguration> | PlatformError => {
     try {
-      const loaded = loadConfiguration(given[0] ?? options.config, environment);
-      requireUsableConfigurationFile(loaded);
-      return loaded;
+      const loadedConfiguration = loadConfiguration(positionals[0] ?? options.config, environment);
+      requireUsableConfigurationFile(loadedConfiguration);
+      return loadedConfiguration;
     } catch (error) {
       // An invalid configuration is this command's regular result. A missing file is an error.
       if (error instanceof PlatformError && error.code === 'config.invalid') return error;
@@ -45,15 +45,15 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     const warning = findScheduleWarning(cluster);
     if (warning !== undefined) report.warn(`${cluster.name}: ${warning}`);
   }
-  const reached =
+  const dependencyResults =
     options.connect === true
       ? await checkDependencies(config, { environment, onWarning: report.warn, signal })
       : [];
-  const failed = reached.filter(({ error }) => error !== undefined);
+  const failed = dependencyResults.filter(({ error }) => error !== undefined);
   const file = path.resolve(config.file);
   // --json: if it is valid
   report.answer(
-    { ok: failed.length === 0, file, problems: [], reached: reached.map(connectionDocument) },
+    { ok: failed.length === 0, file, problems: [], reached: dependencyResults.map(connectionDocument) },
     () => {
       const { stores, clusters, api, webhooks } = config;
       const counts = [
@@ -62,7 +62,7 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
         plural(api.keys.length, 'API key'),
         plural(webhooks.length, 'webhook'),
       ];
-      return [`${file} is valid: ${counts.join(', ')}`, ...reached.map(formatConnection)].join('\n');
+      return [`${file} is valid: ${counts.join(', ')}`, ...dependencyResults.map(formatConnection)].join('\n');
     },
   );
   return failed.length === 0 ? 0 : 1;
@@ -88,9 +88,9 @@ function connectionDocument({ kind, name, error }: DependencyResult) {
 }
 
 function formatConnection({ kind, name, error }: DependencyResult): string {
-  const what = name === undefined ? kind : `${kind} ${name}`;
-  if (error === undefined) return `ok      ${what}`;
+  const subject = name === undefined ? kind : `${kind} ${name}`;
+  if (error === undefined) return `ok      ${subject}`;
   const { message, advice } = errorDocument(error);
   const lines = [message, ...(advice === null ? [] : [advice])].join('\n');
-  return `FAILED  ${what}: ${lines.replaceAll('\n', '\n        ')}`;
+  return `FAILED  ${subject}: ${lines.replaceAll('\n', '\n        ')}`;
 }

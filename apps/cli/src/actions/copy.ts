@@ -26,7 +26,7 @@ type CopyInvocation = Invocation<typeof copyOptions>;
 export const copy: Action<typeof copyOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const dryRun = options.dryRun === true;
-  const done = await withSourceAndDestination(invocation, async (source, target) => {
+  const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
     const isSame = haveSameKeys(source, target);
     const rings = isSame ? undefined : await openCopyKeys(source, target, invocation);
     const ring = rings?.from ?? (await openOptionalKey(source, invocation));
@@ -37,7 +37,7 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
       names: ring === undefined ? new Map<string, string>() : await readClusterNames(source, ring),
       toAddress: options.to,
       dryRun,
-      makeReadable: (wanted) => thawIfNeeded(buildThawRequest(source, wanted, signal), invocation),
+      makeReadable: (neededChunks) => thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
       report,
       signal,
     };
@@ -50,7 +50,7 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
       to: target.storage.url,
     };
   });
-  const { outcome, from, to } = done;
+  const { outcome, from, to } = copyResult;
   // Chunks are in cold storage, and the retrieval plan has been printed.
   if (typeof outcome === 'number') return outcome;
   const failed = outcome.snapshots.filter(({ state }) => state === 'failed');
@@ -61,13 +61,13 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
   return failed.length + (outcome.followedIgnored ?? 0) === 0 ? 0 : 1;
 };
 
-function buildThawRequest(from: Store, wanted: readonly ClusterChunks[], signal: AbortSignal): ThawRequest {
+function buildThawRequest(from: Store, neededChunks: readonly ClusterChunks[], signal: AbortSignal): ThawRequest {
   const { storage } = from;
   return {
     storage,
     plan: async () => {
       const plans: ThawPlan[] = [];
-      for (const { cluster, chunks } of wanted) {
+      for (const { cluster, chunks } of neededChunks) {
         plans.push(await planThaw({ store: from, id: cluster }, chunks, { signal }));
       }
       return mergePlans(plans, storage.url);
@@ -100,15 +100,15 @@ async function selectSnapshots(
       ? await listClusterIds(store)
       : [await resolveClusterFolder(store.storage, options.cluster, ring)];
   const isLatestWanted = options.latest !== undefined || references.includes('latest');
-  const all: ClusterSnapshots[] = [];
+  const allClusters: ClusterSnapshots[] = [];
   for (const cluster of folders) {
     const listing = await listClusterObjects({ store, id: cluster }, signal);
     const snapshots = isLatestWanted
       ? await sortLatestLast(store, ring, cluster, listing, report.warn)
       : listing.snapshots;
-    all.push({ cluster, snapshots });
+    allClusters.push({ cluster, snapshots });
   }
-  return chooseSnapshots(all, { ...options, references }, `the store ${store.storage.url}`);
+  return chooseSnapshots(allClusters, { ...options, references }, `the store ${store.storage.url}`);
 }
 
 async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string, string>> {
@@ -116,14 +116,14 @@ async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string
 }
 
 function formatCopyResult({ snapshots, followed, objects, bytes, keys }: CopyOutcome, to: string): string {
-  const filterByState = (wanted: SnapshotOutcome['state']) =>
-    snapshots.filter(({ state }) => state === wanted);
+  const filterByState = (requiredState: SnapshotOutcome['state']) =>
+    snapshots.filter(({ state }) => state === requiredState);
   const amount =
     objects === undefined || bytes === undefined
       ? ''
       : `: ${plural(objects, 'object')}, ${formatBytes(bytes)}`;
-  const how = keys === 'same' ? amount : ', re-encrypted';
-  const [missing, present, copied, failed] = [
+  const detail = keys === 'same' ? amount : ', re-encrypted';
+  const [missing, presentCount, copied, failed] = [
     filterByState('missing'),
     filterByState('present').length,
     filterByState('copied').length,
@@ -133,9 +133,9 @@ function formatCopyResult({ snapshots, followed, objects, bytes, keys }: CopyOut
     ...(missing.length > 0
       ? [formatSnapshotTable(missing), `would copy ${plural(missing.length, 'snapshot')} to ${to}${amount}`]
       : []),
-    ...(copied > 0 ? [`copied ${plural(copied, 'snapshot')} to ${to}${how}`] : []),
+    ...(copied > 0 ? [`copied ${plural(copied, 'snapshot')} to ${to}${detail}`] : []),
     ...(followed > 0 ? [`change log: ${plural(followed, 'new object')}`] : []),
-    ...(present > 0 ? [`${plural(present, 'snapshot')} already in the destination`] : []),
+    ...(presentCount > 0 ? [`${plural(presentCount, 'snapshot')} already in the destination`] : []),
     ...(snapshots.length === 0 ? ['no snapshot matches: nothing was copied'] : []),
     ...(failed > 0 ? [`${plural(failed, 'snapshot')} could NOT be copied: see above`] : []),
   ].join('\n');

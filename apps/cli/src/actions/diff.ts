@@ -31,7 +31,7 @@ import { type OpenedSide, withDiffSides } from '../store/diff-sides.ts';
 type DiffInvocation = Invocation<typeof diffOptions>;
 
 export const diff: Action<typeof diffOptions> = async (invocation) => {
-  const [a, b, below] = invocation.arguments as [string, string, string | undefined];
+  const [a, b, prefixArgument] = invocation.arguments as [string, string, string | undefined];
   return withDiffSides(invocation, [a, b], async (sides) => {
     const [before, after] = sides as [OpenedSide, OpenedSide];
     const opener = await loadValueDecryptor(
@@ -44,7 +44,7 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
       listChunksForEntries(await listEntriesForNameLookup(view, namespace));
     const range = await before.reading(createNameLookupChunkLister(before.view), () =>
       after.reading(createNameLookupChunkLister(after.view), () =>
-        resolveKeyRange([before.view, after.view], below, namespace, isPrefix),
+        resolveKeyRange([before.view, after.view], prefixArgument, namespace, isPrefix),
       ),
     );
     const listChangedEntries = () =>
@@ -56,8 +56,8 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
     const isOneCluster =
       before.snapshot !== undefined && before.snapshot.cluster.id === after.snapshot?.cluster.id;
     const listAfterSideChunks = async (): Promise<WantedChunks> => {
-      const wanted = await listChangedEntries();
-      return listChunksForEntries(isOneCluster ? [...wanted.before, ...wanted.after] : wanted.after);
+      const changedEntries = await listChangedEntries();
+      return listChunksForEntries(isOneCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after);
     };
     return before.reading(
       async () => listChunksForEntries((await listChangedEntries()).before),
@@ -80,52 +80,52 @@ async function printDifferences(
 ): Promise<ExitCode> {
   const { summary: isSummary = false, includeNoise: withNoise = false, showSecrets = false } = options;
   const tally = new ChangeCounts();
-  const kept = new TextBuffer(options.spoolDir);
+  const outputBuffer = new TextBuffer(options.spoolDir);
   try {
     const leftOut = { key: 0, object: 0 };
     const changes = changesBetween(before.view, after.view, {
       ...range,
       withNoise,
-      onNoise: (what) => leftOut[what]++,
+      onNoise: (noiseKind) => leftOut[noiseKind]++,
       signal,
     });
     for await (const change of changes) {
       const isFirst = tally.count === 0;
       tally.add(change);
       if (isSummary) continue;
-      if (report.json) kept.add(`${isFirst ? '' : ',\n'}${toJson(changeDocument(change, showSecrets))}`);
+      if (report.json) outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(changeDocument(change, showSecrets))}`);
       else
-        kept.add(
+        outputBuffer.add(
           `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise, showSecrets })].join('\n')}\n`,
         );
     }
     const sides = [before, after] as const;
     if (report.json) {
       const head = toJson(summaryDocument(sides, tally, leftOut));
-      await report.pieces(isSummary ? [`${head}\n`] : streamJsonResult(head, kept));
+      await report.pieces(isSummary ? [`${head}\n`] : streamJsonResult(head, outputBuffer));
     } else if (tally.count > 0) {
-      await report.pieces(streamTextResult(sides, tally, kept, isSummary), lineStyle);
+      await report.pieces(streamTextResult(sides, tally, outputBuffer, isSummary), lineStyle);
     } else {
       report.note(`nothing differs between ${sides.map(formatSide).join(' and ')}`);
     }
     if (leftOut.key + leftOut.object > 0) report.note(formatOmitted(leftOut));
     return tally.count === 0 ? 0 : 1;
   } finally {
-    kept.close();
+    outputBuffer.close();
   }
 }
 
 /** Appends the buffered differences to a JSON object. @param head the serialized object */
-function* streamJsonResult(head: string, kept: TextBuffer): Generator<string> {
+function* streamJsonResult(head: string, outputBuffer: TextBuffer): Generator<string> {
   yield `${head.slice(0, -1)},\n"differences":[`;
-  yield* kept.readPieces();
+  yield* outputBuffer.readPieces();
   yield ']}\n';
 }
 
 function* streamTextResult(
   sides: readonly [OpenedSide, OpenedSide],
   tally: ChangeCounts,
-  kept: TextBuffer,
+  outputBuffer: TextBuffer,
   isSummary: boolean,
 ): Generator<string> {
   yield `before  ${formatSide(sides[0])}\nafter   ${formatSide(sides[1])}\n\n`;
@@ -134,15 +134,15 @@ function* streamTextResult(
     yield `${tally.lookAfter.map((line) => `  ${line}`).join('\n')}\n\n`;
   }
   yield `${tally.formatTable(!isSummary)}\n`;
-  yield* kept.readPieces();
+  yield* outputBuffer.readPieces();
 }
 
 const lineStyle: LineStyler = (line) =>
   /^(added|removed|changed) /.test(line) ? 'bold' : diffLineStyle(line);
 
 function formatSide({ view, snapshot }: OpenedSide): string {
-  const of = snapshot === undefined ? '' : ` of ${snapshot.summary.cluster}`;
-  return `${view.title}${of}, revision ${formatCount(view.revision)}`;
+  const clusterSuffix = snapshot === undefined ? '' : ` of ${snapshot.summary.cluster}`;
+  return `${view.title}${clusterSuffix}, revision ${formatCount(view.revision)}`;
 }
 
 /**
@@ -190,8 +190,8 @@ class ChangeCounts {
   /** @param isBrief merge the rows of a kind that changed in many namespaces */
   formatTable(isBrief: boolean): string {
     const groups = isBrief ? mergeNamespaceRows(this.groups()) : this.groups();
-    const sum = (what: Change['change']): string =>
-      formatCount(groups.reduce((total, group) => total + group[what], 0));
+    const sum = (changeKind: Change['change']): string =>
+      formatCount(groups.reduce((total, group) => total + group[changeKind], 0));
     return formatTable(
       [
         { title: 'KIND' },
@@ -214,10 +214,10 @@ const MAX_NAMESPACE_ROWS = 8;
 
 function mergeNamespaceRows(groups: readonly Group[]): readonly Group[] {
   const byKind = Map.groupBy(groups, ({ kind }) => kind);
-  return [...byKind].flatMap(([kind, those]) => {
-    if (those.length <= MAX_NAMESPACE_ROWS) return those;
-    const sum = (what: Change['change']): number => those.reduce((total, group) => total + group[what], 0);
-    const namespace = `(${formatCount(those.length)} namespaces)`;
+  return [...byKind].flatMap(([kind, kindRows]) => {
+    if (kindRows.length <= MAX_NAMESPACE_ROWS) return kindRows;
+    const sum = (changeKind: Change['change']): number => kindRows.reduce((total, group) => total + group[changeKind], 0);
+    const namespace = `(${formatCount(kindRows.length)} namespaces)`;
     return [{ kind, namespace, added: sum('added'), removed: sum('removed'), changed: sum('changed') }];
   });
 }

@@ -29,9 +29,9 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
       );
     for (const name of names) {
       try {
-        const [typed = 'latest'] = invocation.arguments;
-        const moment = { ...options, cluster: name };
-        const { reference, revision } = await resolveRestorePoint({ store, ring }, typed, moment, invocation);
+        const [referenceArgument = 'latest'] = invocation.arguments;
+        const pointOptions = { ...options, cluster: name };
+        const { reference, revision } = await resolveRestorePoint({ store, ring }, referenceArgument, pointOptions, invocation);
         const { cluster, id, doubt, content } = await findNamedSnapshot(store, ring, reference, name);
         if (doubt !== undefined) report.warn(doubt);
         // A real recovery would refuse an ambiguous `latest`, so the drill does too. An unreadable record is
@@ -124,11 +124,11 @@ function formatVerification({ confirmedBy, proof, proofReason }: DrillOutcome): 
 
 function formatDrill(drilled: DrillOutcome): string {
   const { cluster, snapshot, passed, failure, revision, keys, recoveryMs, stages = {} } = drilled;
-  const of = snapshot === undefined ? '' : ` with ${snapshot}`;
+  const snapshotSuffix = snapshot === undefined ? '' : ` with ${snapshot}`;
   const { message, advice } = failure === undefined ? {} : errorDocument(failure);
   const formatStageDuration = (name: keyof typeof stages): string => formatDuration(stages[name] ?? 0);
   return [
-    passed ? `passed: drill of ${cluster}${of}` : `FAILED: drill of ${cluster}${of}`,
+    passed ? `passed: drill of ${cluster}${snapshotSuffix}` : `FAILED: drill of ${cluster}${snapshotSuffix}`,
     formatFields([
       ['reason', message && [message, advice ?? ''].join('\n').trim()],
       [

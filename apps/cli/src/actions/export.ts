@@ -27,33 +27,33 @@ import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 export const exportToFolder: Action<typeof exportOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, below] = invocation.arguments as [string, string | undefined];
+  const [reference, prefixArgument] = invocation.arguments as [string, string | undefined];
   const folder = path.resolve(options.output);
   await requireEmptyFolder(folder);
-  return withSnapshotView(invocation, reference, async (view, reading, snapshot) => {
+  return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const { namespace } = options;
-    const [range, before] = await reading(
+    const [range, before] = await readWithThaw(
       async () => listChunksForEntries(await listEntriesForNameLookup(view, namespace)),
       async () => {
-        const named = await resolveKeyRange([view], below, namespace, options.prefix).catch(
+        const resolvedRange = await resolveKeyRange([view], prefixArgument, namespace, options.prefix).catch(
           rethrowAsNothingToExport,
         );
-        const isSelected = (key: string): boolean => isInKeyRange(named, key);
+        const isSelected = (key: string): boolean => isInKeyRange(resolvedRange, key);
         return [
-          named,
+          resolvedRange,
           namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace),
         ];
       },
     );
     await requireOneKubernetesCluster(view, range);
     if (before !== undefined) report.warn(formatDeletionWarning(namespace!, view, before));
-    const all = await listEntriesWithPrefix(view, range.prefix, signal);
-    const entries = all.filter(({ latin1 }) => isInKeyRange(range, latin1));
+    const allEntries = await listEntriesWithPrefix(view, range.prefix, signal);
+    const entries = allEntries.filter(({ latin1 }) => isInKeyRange(range, latin1));
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const opener = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const remarks = new Map<string, string[]>();
     const manifests: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
-    const result = await reading(
+    const result = await readWithThaw(
       () => listChunksForEntries(entries),
       async () => {
         const types = await readApiServicesAndCrds(view, entries);
@@ -140,8 +140,8 @@ function formatDeletionWarning(
 const MAX_FILES_LISTED = 3;
 
 function formatFileList(files: readonly string[]): string {
-  const more = files.length - MAX_FILES_LISTED;
-  return `${files.slice(0, MAX_FILES_LISTED).join(', ')}${more > 0 ? ` and ${formatCount(more)} more` : ''}`;
+  const omittedCount = files.length - MAX_FILES_LISTED;
+  return `${files.slice(0, MAX_FILES_LISTED).join(', ')}${omittedCount > 0 ? ` and ${formatCount(omittedCount)} more` : ''}`;
 }
 
 function rethrowAsNothingToExport(error: unknown): never {
@@ -152,10 +152,10 @@ function rethrowAsNothingToExport(error: unknown): never {
 
 /** Formats one warning per reason, because one missing encryption key affects many values. */
 function formatUndecodedWarnings(raw: ExportResult['raw']): string[] {
-  return [...Map.groupBy(raw, ({ why }) => why)].map(([why, those]) => {
-    const [{ key, error }] = those as [(typeof those)[number]];
-    const more = those.length === 1 ? '' : ` and ${formatCount(those.length - 1)} more`;
-    return `${key}${more} ${those.length === 1 ? 'was' : 'were'} written undecoded: ${why}${error === undefined ? '' : `\n${decryptionAdvice(error)}`}`;
+  return [...Map.groupBy(raw, ({ why }) => why)].map(([reason, skippedKeys]) => {
+    const [{ key, error }] = skippedKeys as [(typeof skippedKeys)[number]];
+    const remainderText = skippedKeys.length === 1 ? '' : ` and ${formatCount(skippedKeys.length - 1)} more`;
+    return `${key}${remainderText} ${skippedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${decryptionAdvice(error)}`}`;
   });
 }
 

@@ -13,40 +13,40 @@ interface Hit {
 
 export const find: Action<typeof findOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, text, below] = invocation.arguments as [string, string, string | undefined];
+  const [reference, text, prefixArgument] = invocation.arguments as [string, string, string | undefined];
   const ignoreCase = options.ignoreCase === true;
   // The search compares bytes, because values need not be text. Only ASCII letters are case-folded.
-  const wanted = lowerCaseIf(ignoreCase, Buffer.from(text).toString('latin1'));
-  const containsSearchText = (latin1: string): boolean => lowerCaseIf(ignoreCase, latin1).includes(wanted);
-  return withSnapshotView(invocation, reference, async (view, reading, snapshot) => {
+  const searchText = lowerCaseIf(ignoreCase, Buffer.from(text).toString('latin1'));
+  const containsSearchText = (latin1: string): boolean => lowerCaseIf(ignoreCase, latin1).includes(searchText);
+  return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const hits = new Map<KeyEntry, Hit>();
-    const others: KeyEntry[] = [];
+    const entriesToSearch: KeyEntry[] = [];
     for await (const entries of view.entries({
-      prefix: await resolvePrefix(view, below, options.prefix),
+      prefix: await resolvePrefix(view, prefixArgument, options.prefix),
       signal,
     })) {
       for (const entry of entries) {
         if (containsSearchText(entry.latin1)) hits.set(entry, { entry, where: 'key' });
-        else if (options.values === true) others.push(entry);
+        else if (options.values === true) entriesToSearch.push(entry);
       }
     }
     let undecrypted = 0;
     if (options.values === true) {
       const opener = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
-      await reading(
-        () => listChunksForEntries(others),
+      await readWithThaw(
+        () => listChunksForEntries(entriesToSearch),
         () =>
-          view.read(others, (at, value) => {
-            const entry = others[at]!;
-            let opened = value;
+          view.read(entriesToSearch, (at, value) => {
+            const entry = entriesToSearch[at]!;
+            let plaintext = value;
             try {
-              opened = opener.decrypt(entry.key, value);
+              plaintext = opener.decrypt(entry.key, value);
             } catch {
               undecrypted++;
             }
             if (
               containsSearchText(
-                Buffer.from(opened.buffer, opened.byteOffset, opened.length).toString('latin1'),
+                Buffer.from(plaintext.buffer, plaintext.byteOffset, plaintext.length).toString('latin1'),
               )
             )
               hits.set(entry, { entry, where: 'value' });
@@ -58,16 +58,16 @@ export const find: Action<typeof findOptions> = async (invocation) => {
         `${plural(undecrypted, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
       );
     }
-    const found = [...hits.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));
+    const sortedHits = [...hits.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));
     report.answer(
-      found.map(({ entry, where }) => ({ ...keyDocument(entry), foundIn: where })),
-      () => found.map(({ entry }) => formatKey(entry.latin1)).join('\n'),
+      sortedHits.map(({ entry, where }) => ({ ...keyDocument(entry), foundIn: where })),
+      () => sortedHits.map(({ entry }) => formatKey(entry.latin1)).join('\n'),
     );
-    if (found.length === 0) {
+    if (sortedHits.length === 0) {
       const where = options.values === true ? 'no key or value' : 'no key';
-      const more = options.values === true ? '' : '; --values searches the values too';
-      const scope = below === undefined ? '' : ` under ${below}`;
-      report.note(`${where}${scope} in ${view.title} contains ${JSON.stringify(text)}${more}`);
+      const valuesHint = options.values === true ? '' : '; --values searches the values too';
+      const scope = prefixArgument === undefined ? '' : ` under ${prefixArgument}`;
+      report.note(`${where}${scope} in ${view.title} contains ${JSON.stringify(text)}${valuesHint}`);
     }
     return 0;
   });

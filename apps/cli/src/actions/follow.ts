@@ -29,7 +29,7 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
   const connection = await etcdConnection(invocation);
   const { retryTimeout = RETRY_TIMEOUT_MS } = options;
   // Buffered changes are still stored after a signal, so the store does not get the abort signal.
-  const storing = {
+  const storeInvocation = {
     ...invocation,
     options: { ...options, retryTimeout },
     signal: new AbortController().signal,
@@ -46,13 +46,13 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     onGap: ({ after }) =>
       report.warn(`the change log has a gap: some changes after revision ${after} were not recorded`),
     inStore: (work) => {
-      const opened = withStore({ ...storing, report: storeReport }, 'backup', async (store, ring) =>
+      const storeResult = withStore({ ...storeInvocation, report: storeReport }, 'backup', async (store, ring) =>
         work(clusterByName(store, ring, await requireClusterName(options.cluster, ring, store))),
       );
       // Messages from opening the store are printed only the first time. The follower itself reports an
       // unavailable store.
       storeReport = { ...report, note: () => undefined, warn: () => undefined };
-      return opened;
+      return storeResult;
     },
     backUp: async () => {
       const clock = createStageTimer();

@@ -46,8 +46,8 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
         : 'Give a retention rule, such as --keep-daily 14.',
     );
   }
-  return withStore<ExitCode>(invocation, 'keep', async (opened, ring) => {
-    const store = options.prune === true ? deferMarkersIfFull(opened) : opened;
+  return withStore<ExitCode>(invocation, 'keep', async (openedStore, ring) => {
+    const store = options.prune === true ? deferMarkersIfFull(openedStore) : openedStore;
     // Fails early with a writer key.
     ring.keeperKey(ring.epoch);
     await requireCluster(store, ring, options.cluster);
@@ -85,17 +85,17 @@ async function forgetById(
   store: Store,
   ring: KeyRing,
 ): Promise<ExitCode> {
-  const found = [];
-  for (const reference of references) found.push(await findSnapshot(store, ring, reference, options.cluster));
+  const foundSnapshots = [];
+  for (const reference of references) foundSnapshots.push(await findSnapshot(store, ring, reference, options.cluster));
   const isUndone = options.undo === true;
   // Several snapshots are validated first, so that all are forgotten or none. Forgetting a single one
   // validates it anyway.
-  const asksFirst = !isUndone && (options.dryRun === true || found.length > 1);
-  if (asksFirst) for (const { cluster, id } of found) await requireForgettable(cluster, id);
-  for (const { cluster, id } of options.dryRun === true ? [] : found) {
+  const asksFirst = !isUndone && (options.dryRun === true || foundSnapshots.length > 1);
+  if (asksFirst) for (const { cluster, id } of foundSnapshots) await requireForgettable(cluster, id);
+  for (const { cluster, id } of options.dryRun === true ? [] : foundSnapshots) {
     await (isUndone ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
   }
-  const ids = found.map(({ id }) => id);
+  const ids = foundSnapshots.map(({ id }) => id);
   const pruned = isUndone ? undefined : await pruneIfRequested(options, store, ring, report);
   // --json: with snapshot ids
   report.done(
@@ -114,8 +114,8 @@ async function forgetById(
 }
 
 function formatForgetVerb(isUndone: boolean, dryRun: boolean): string {
-  const done = isUndone ? 'no longer forgotten' : 'forgotten';
-  return dryRun ? `nothing was changed; these would be ${done}` : done;
+  const outcomeText = isUndone ? 'no longer forgotten' : 'forgotten';
+  return dryRun ? `nothing was changed; these would be ${outcomeText}` : outcomeText;
 }
 
 async function forgetByRules(
@@ -249,12 +249,12 @@ function formatDecisions(plans: readonly ForgetPlan[]): string {
 }
 
 function formatSummary(plans: readonly ForgetPlan[], dryRun: boolean): string {
-  const all = plans.flatMap(({ decisions, stopped }) =>
+  const keepDecisions = plans.flatMap(({ decisions, stopped }) =>
     decisions.map(({ keep }) => keep || stopped !== undefined),
   );
-  const going = all.filter((keep) => !keep).length;
-  const kept = plural(all.length - going, 'snapshot');
+  const forgottenCount = keepDecisions.filter((keep) => !keep).length;
+  const keptText = plural(keepDecisions.length - forgottenCount, 'snapshot');
   return dryRun
-    ? `would keep ${kept} and forget ${going}; nothing was changed`
-    : `kept ${kept}, forgot ${going}`;
+    ? `would keep ${keptText} and forget ${forgottenCount}; nothing was changed`
+    : `kept ${keptText}, forgot ${forgottenCount}`;
 }

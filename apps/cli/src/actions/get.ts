@@ -28,7 +28,7 @@ import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 type GetInvocation = Invocation<typeof getOptions>;
 
-interface Found {
+interface FoundValue {
   readonly entry: KeyEntry;
   readonly value: Uint8Array;
   /** The decoded Kubernetes object. Undefined for other values, and if the raw value was requested. */
@@ -40,17 +40,17 @@ export const get: Action<typeof getOptions> = async (invocation) => {
   const [reference, ...keys] = invocation.arguments as [string, ...string[]];
   const isTerminal = report.isTerminal && !report.json;
   const format = options.format ?? (options.manifest === true || isTerminal ? 'yaml' : undefined);
-  return withSnapshotView(invocation, reference, async (view, reading, snapshot) => {
+  return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const find = options.allVersions === true ? findVersionsByName : findEntriesByName;
-    const found = await reading(
+    const lookupResult = await readWithThaw(
       async () => listChunksForEntries(await listEntriesForNameLookup(view, options.namespace)),
       async () => {
         const words = await expandKindAndNames(view, keys);
         return Promise.all(words.map((key) => find(view, key, options.namespace)));
       },
     );
-    const entries = found.flat();
-    const values = await reading(
+    const entries = lookupResult.flat();
+    const values = await readWithThaw(
       () => listChunksForEntries(entries),
       () => readValues(view, entries),
     );
@@ -58,7 +58,7 @@ export const get: Action<typeof getOptions> = async (invocation) => {
     const isAsked = options.format !== undefined || options.manifest === true;
     const opener =
       format === undefined ? undefined : await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
-    const shown = entries.map((entry, at): Found => {
+    const foundValues = entries.map((entry, at): FoundValue => {
       const value = values[at]!;
       const type = readObjectType(value);
       const asItIs = { entry, value, object: undefined };
@@ -73,12 +73,12 @@ export const get: Action<typeof getOptions> = async (invocation) => {
         object: decodeForDisplay(entry, decryptValue(opener, entry, value), types, invocation),
       };
     });
-    if (report.json) report.answer(shown.map(valueDocument), () => '');
-    else await printValues(shown, format, invocation);
+    if (report.json) report.answer(foundValues.map(valueDocument), () => '');
+    else await printValues(foundValues, format, invocation);
     const isByName = keys.some((key) => !key.startsWith('/'));
-    const isBinaryObject = ({ value }: Found): boolean =>
+    const isBinaryObject = ({ value }: FoundValue): boolean =>
       typeof readObjectType(value) === 'object' && value.includes(0);
-    if (format === undefined && !report.json && isByName && shown.some(isBinaryObject))
+    if (format === undefined && !report.json && isByName && foundValues.some(isBinaryObject))
       report.note(
         'Kubernetes objects were printed in their binary storage format; --format yaml makes them readable',
       );
@@ -96,8 +96,8 @@ function decodeForDisplay(
   const name = formatKey(latin1);
   if (decoded === undefined) {
     const type = readObjectType(value);
-    const what = typeof type === 'object' ? `${type.apiVersion} ${type.kind}` : 'not a Kubernetes object';
-    report.warn(`${name} cannot be decoded (${what}), so its raw value is shown`);
+    const typeText = typeof type === 'object' ? `${type.apiVersion} ${type.kind}` : 'not a Kubernetes object';
+    report.warn(`${name} cannot be decoded (${typeText}), so its raw value is shown`);
     return undefined;
   }
   if (decoded.unknownFields.length > 0) {
@@ -111,26 +111,26 @@ function decodeForDisplay(
 }
 
 async function printValues(
-  found: readonly Found[],
+  foundValues: readonly FoundValue[],
   format: 'yaml' | 'json' | undefined,
   { options, report }: GetInvocation,
 ) {
-  for (const [at, { entry, value, object }] of found.entries()) {
+  for (const [at, { entry, value, object }] of foundValues.entries()) {
     if (options.allVersions === true) {
-      const what = isDeleted(entry) ? 'deleted' : `version ${entry.version}`;
-      report.note(`revision ${entry.modRevision}, ${what}:`);
+      const versionText = isDeleted(entry) ? 'deleted' : `version ${entry.version}`;
+      report.note(`revision ${entry.modRevision}, ${versionText}:`);
     }
     if (isDeleted(entry)) continue;
     if (object === undefined) {
       await report.data(value);
       // A single value is printed exactly, without a newline.
-      if (found.length > 1) await report.data(Buffer.from('\n'));
+      if (foundValues.length > 1) await report.data(Buffer.from('\n'));
     } else if (format === 'json') await report.data(Buffer.from(`${toJson(object, 2)}\n`));
     else await report.data(Buffer.from(`${at === 0 ? '' : '---\n'}${toYaml(object)}`));
   }
 }
 
-function valueDocument({ entry, value, object }: Found) {
+function valueDocument({ entry, value, object }: FoundValue) {
   if (isDeleted(entry)) return keyDocument(entry);
   if (object !== undefined) return { ...keyDocument(entry), object: preserveBigInts(object) };
   return { ...keyDocument(entry), ...toTextOrBase64Field('value', value) };

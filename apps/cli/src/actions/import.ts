@@ -32,9 +32,9 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   }
   const file = input === undefined ? argument : 'standard input';
   // The import itself reports a file that cannot be read.
-  const found = await stat(argument).catch(() => undefined);
+  const stats = await stat(argument).catch(() => undefined);
   requirePresetForAttachRoot(options);
-  if (input === undefined && found?.isDirectory() === true) return importFromFolder(file, invocation);
+  if (input === undefined && stats?.isDirectory() === true) return importFromFolder(file, invocation);
   const settings = buildCommonImportOptions(invocation);
   const clock = createStageTimer();
   const imported = await withStore(invocation, 'backup', async (store, ring) =>
@@ -100,7 +100,7 @@ export async function importFromFolder(folder: string, invocation: ImportInvocat
   const settings = buildCommonImportOptions(invocation);
   const { cluster, outcomes } = await withStore(invocation, 'backup', async (store, ring) => {
     const name = await requireClusterName(options.cluster, ring, store);
-    const all = await importFolder({
+    const outcomes = await importFolder({
       store,
       ring,
       cluster: name,
@@ -112,10 +112,10 @@ export async function importFromFolder(folder: string, invocation: ImportInvocat
         else report.note(formatOutcome(outcome));
       },
     });
-    return { cluster: name, outcomes: all };
+    return { cluster: name, outcomes };
   });
-  const count = (wanted: FileOutcome['state']): number =>
-    outcomes.filter(({ state }) => state === wanted).length;
+  const count = (requiredState: FileOutcome['state']): number =>
+    outcomes.filter(({ state }) => state === requiredState).length;
   const counts = {
     imported: count('imported'),
     present: count('present'),
@@ -154,7 +154,7 @@ function formatOutcome(outcome: FileOutcome): string {
 /** Describes one file for `--json`. Fields that do not apply are null. */
 function outcomeDocument(outcome: FileOutcome) {
   const { file, state } = outcome;
-  const nothing = {
+  const emptyFields = {
     snapshot: null,
     time: null,
     timeFrom: null,
@@ -180,10 +180,10 @@ function outcomeDocument(outcome: FileOutcome) {
       };
     }
     case 'present':
-      return { file, state, ...nothing, snapshot: outcome.snapshot };
+      return { file, state, ...emptyFields, snapshot: outcome.snapshot };
     case 'passed-over':
     case 'failed':
-      return { file, state, ...nothing, error: errorDocument(outcome.error) };
+      return { file, state, ...emptyFields, error: errorDocument(outcome.error) };
   }
 }
 

@@ -145,25 +145,25 @@ async function initWithCopiedKeys(
   like: string,
   { options, sourceOf, environment, report, signal }: Invocation<typeof initOptions>,
 ): Promise<ExitCode> {
-  const named = (['recipient', 'passphraseFile', 'generateIdentity', 'classic'] as const).filter(
+  const ownerOptionsGiven = (['recipient', 'passphraseFile', 'generateIdentity', 'classic'] as const).filter(
     (name) => sourceOf(name) === 'command line',
   );
-  if (named.length > 0) {
+  if (ownerOptionsGiven.length > 0) {
     throw new UsageError(
       'With --copy-keys-from, the new store gets the owners of the existing one; others cannot be named.',
       'Create it with only --copy-keys-from, then add owners with `etcd-kloset keys add`.',
     );
   }
-  const use = { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS };
-  return withStorage<ExitCode>(like, use, async (source) => {
+  const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS };
+  return withStorage<ExitCode>(like, storageOptions, async (source) => {
     const from = await openStore(source, {
       ...buildStoreOpeningOptions(source, { environment, report }),
       onRecovered: warnOncePerRecoveredObject(report),
     });
-    return withStorage<ExitCode>(url, { ...use, create: true }, async (storage) => {
+    return withStorage<ExitCode>(url, { ...storageOptions, create: true }, async (storage) => {
       await prepareEmptyLocation(storage, report);
       (await requireHarmlessRules(storage, signal)).forEach(report.warn);
-      const locks = await testObjectLocks(storage, { ...use, isNew: true });
+      const locks = await testObjectLocks(storage, { ...storageOptions, isNew: true });
       const initialized = await createStoreWithCopiedKeys(storage, from, report.warn);
       await rememberStore(initialized.store, environment);
       warnIfNoConditionalWrites(storage, report);

@@ -50,18 +50,18 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
     withStore(invocation, 'decrypt', async (store, ring) => {
       await requireCluster(store, ring, options.cluster);
       const cluster = requireSingleCluster(await selectClusters(store, ring, options.cluster));
-      const { snapshots: listed, unreadable } = await listSnapshots([cluster]);
-      const summaries = listed.map(({ summary }) => summary);
+      const { snapshots: listedSnapshots, unreadable } = await listSnapshots([cluster]);
+      const summaries = listedSnapshots.map(({ summary }) => summary);
       const newest = summaries.at(-1);
-      const doubt = newest && (await findNameAmbiguity({ cluster, summary: newest }));
+      const ambiguity = newest && (await findNameAmbiguity({ cluster, summary: newest }));
       // A warning is enough here, because each version is listed with its snapshot.
-      if (doubt !== undefined) report.warn(doubt);
+      if (ambiguity !== undefined) report.warn(ambiguity);
       const snapshots = { cluster, summaries, signal };
-      const reading = createThawingReader(invocation, cluster, {
+      const readWithThaw = createThawingReader(invocation, cluster, {
         document: { key: words },
         subject: `the history of ${words}`,
       });
-      const exitCode = await reading(
+      const exitCode = await readWithThaw(
         () => listChunksForHistory(snapshots),
         () => printHistory(invocation, snapshots, words),
       );
@@ -70,8 +70,8 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
   );
 };
 
-function requireSingleCluster([cluster, ...others]: readonly Cluster[]): Cluster {
-  if (cluster !== undefined && others.length === 0) return cluster;
+function requireSingleCluster([cluster, ...otherClusters]: readonly Cluster[]): Cluster {
+  if (cluster !== undefined && otherClusters.length === 0) return cluster;
   throw new UsageError(
     cluster === undefined ? 'There are no clusters in the store.' : 'The store has several clusters.',
     'Give --cluster NAME, or set ETCD_KLOSET_CLUSTER.',
@@ -87,11 +87,11 @@ async function openSnapshotsWithAttachments(
   events: readonly KeyEvent[],
 ): Promise<readonly OpenedSnapshot[]> {
   const newest = summaries.findLast(({ attachments }) => attachments.length > 0);
-  const those = [newest, ...events.map(({ until }) => until)].flatMap((summary) =>
+  const snapshotsWithAttachments = [newest, ...events.map(({ until }) => until)].flatMap((summary) =>
     summary === undefined || summary.attachments.length === 0 ? [] : [summary],
   );
   const different = new Map(
-    those.map((summary) => [summary.attachments.map(({ sha256 }) => sha256).join(), summary]),
+    snapshotsWithAttachments.map((summary) => [summary.attachments.map(({ sha256 }) => sha256).join(), summary]),
   );
   return Promise.all(
     Array.from(different.values(), async ({ id }) => ({
@@ -117,10 +117,10 @@ async function printHistory(
     options.encryptionConfig,
     invocation.signal,
   );
-  const kept = new TextBuffer(options.spoolDir);
+  const outputBuffer = new TextBuffer(options.spoolDir);
   let before: ReadValue | undefined;
   let last: KeyEvent | undefined;
-  let shown = 0;
+  let shownCount = 0;
   let leftOut = 0;
   try {
     for (const part of batchBySize(events)) {
@@ -140,26 +140,26 @@ async function printHistory(
           leftOut++;
           continue;
         }
-        const again =
+        const restoreHint =
           holder && restoreCommand(holder, words, options.namespace, before?.content.is === 'object');
         if (report.json) {
-          const document = toJson(versionDocument(event, valueDocument(now, showSecrets), again));
-          kept.add(`${shown === 0 ? '' : ',\n'}${document}`);
+          const document = toJson(versionDocument(event, valueDocument(now, showSecrets), restoreHint));
+          outputBuffer.add(`${shownCount === 0 ? '' : ',\n'}${document}`);
         } else {
           const title = [
             formatVersionTitle(event, holder),
-            ...(again === undefined ? [] : [`to restore it: ${again}`]),
+            ...(restoreHint === undefined ? [] : [`to restore it: ${restoreHint}`]),
           ];
-          kept.add(`${shown === 0 ? '' : '\n'}${[...title, ...lines].join('\n')}\n`);
+          outputBuffer.add(`${shownCount === 0 ? '' : '\n'}${[...title, ...lines].join('\n')}\n`);
         }
-        shown++;
+        shownCount++;
         before = now;
       }
     }
-    if (report.json) await report.pieces(streamJsonArray(kept));
-    else await report.pieces(kept.readPieces(), lineStyle);
+    if (report.json) await report.pieces(streamJsonArray(outputBuffer));
+    else await report.pieces(outputBuffer.readPieces(), lineStyle);
   } finally {
-    kept.close();
+    outputBuffer.close();
   }
   if (leftOut > 0)
     report.note(
@@ -168,9 +168,9 @@ async function printHistory(
   return 0;
 }
 
-function* streamJsonArray(kept: TextBuffer): Generator<string> {
+function* streamJsonArray(outputBuffer: TextBuffer): Generator<string> {
   yield '[';
-  yield* kept.readPieces();
+  yield* outputBuffer.readPieces();
   yield ']\n';
 }
 
@@ -202,8 +202,8 @@ async function findKeyHistory(
   const prefixes = [
     ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes)),
   ];
-  const listCandidateKeys = (defined: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
-    candidateKeysForName(words, { namespace, prefixes, defined });
+  const listCandidateKeys = (listCustomResources: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
+    candidateKeysForName(words, { namespace, prefixes, defined: listCustomResources });
   const findFirstHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {
       const history = await readKeyHistory(snapshots, key);
@@ -212,12 +212,12 @@ async function findKeyHistory(
     return undefined;
   };
   let places = await listCandidateKeys(() => Promise.resolve([]));
-  let found = await findFirstHistory([...singleObjectKeys(places), parseKey(words)]);
-  if (found === undefined && places.length === 0) {
+  let foundHistory = await findFirstHistory([...singleObjectKeys(places), parseKey(words)]);
+  if (foundHistory === undefined && places.length === 0) {
     places = await listCandidateKeys(() => readLatestCustomResources(snapshots));
-    found = await findFirstHistory(singleObjectKeys(places));
+    foundHistory = await findFirstHistory(singleObjectKeys(places));
   }
-  if (found !== undefined) return found;
+  if (foundHistory !== undefined) return foundHistory;
   throw new SnapshotOperationError(
     'look.no-such-key',
     `no snapshot has ${words}${formatNamespaceSuffix(places, prefixes)}`,
@@ -310,7 +310,7 @@ function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefi
           ? `after ${formatTime(after.time)}`
           : `between ${formatTime(after.time)} and ${formatTime(until.time)}`;
   const revision = entry === undefined ? '' : ` ${formatCount(entry.modRevision)}`;
-  const what =
+  const eventText =
     entry === undefined
       ? 'deleted at a compacted revision'
       : isBack
@@ -321,7 +321,7 @@ function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefi
   const first =
     from === undefined ? `first in snapshot ${until.id}` : `in the change log after snapshot ${from.id}`;
   const where = holder === undefined ? first : `last in snapshot ${holder.id}${at}`;
-  return `${what}, ${when}, ${where}`;
+  return `${eventText}, ${when}, ${where}`;
 }
 
 const lineStyle: LineStyler = (line) =>
@@ -331,7 +331,7 @@ const lineStyle: LineStyler = (line) =>
 function versionDocument(
   { entry, after, until, written, from, isBack }: KeyEvent,
   value: ReturnType<typeof valueDocument>,
-  again: string | undefined,
+  restoreHint: string | undefined,
 ) {
   return {
     revision: entry?.modRevision ?? null,
@@ -345,7 +345,7 @@ function versionDocument(
     // The snapshot with which `get --revision` returns this version.
     snapshot: (from ?? until).id,
     snapshotBefore: after?.id ?? null,
-    command: again ?? null,
+    command: restoreHint ?? null,
     value,
   };
 }

@@ -36,7 +36,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
   signal,
 }) => {
   const { revoke: shutOut, overlap } = options;
-  const given = await planOwners(
+  const newOwners = await planOwners(
     {
       recipient: options.recipient,
       passphraseFiles: options.newPassphraseFile,
@@ -45,7 +45,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
     },
     report,
   );
-  if (given.length > 0 && shutOut.length === 0) {
+  if (newOwners.length > 0 && shutOut.length === 0) {
     throw new UsageError(
       'Owners can be given only together with --revoke.',
       'Without --revoke, all owners keep their access. Add new owners with `etcd-kloset keys add`.',
@@ -57,33 +57,33 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
     async (storage) => {
       const store = await openStore(storage, { warn: report.warn });
       const secrets = await readOwnerSecrets({ given: options, sourceOf, report });
-      const use = { given: options, sourceOf, environment, report, signal, secrets };
-      const bundle = await openOwnerBundle(store, use);
+      const keyContext = { given: options, sourceOf, environment, report, signal, secrets };
+      const bundle = await openOwnerBundle(store, keyContext);
       const before = shutOut.length === 0 ? [] : await readOwnerKeyFiles(store, signal);
-      const staying =
+      const remainingOwners =
         shutOut.length === 0
           ? undefined
-          : await planRemainingOwners({ files: before, shutOut, given, secrets });
-      const warning = notPostQuantumWarning(staying?.classic ?? []);
+          : await planRemainingOwners({ files: before, shutOut, given: newOwners, secrets });
+      const warning = notPostQuantumWarning(remainingOwners?.classic ?? []);
       if (warning !== undefined) report.warn(warning);
       const next = await rotateKeys(store, bundle, {
         overlapMs: overlap,
         signal,
         createRemainingKeyFiles:
-          staying &&
+          remainingOwners &&
           ((rotated) =>
             Promise.all(
-              staying.owners.map((owner) =>
+              remainingOwners.owners.map((owner) =>
                 owner.make(rotated, (file) => {
                   report.note(`wrote the identity file ${file}`);
                 }),
               ),
             )),
       });
-      const old = before.map(({ name }) => name);
+      const oldNames = before.map(({ name }) => name);
       let exitCode: ExitCode = 0;
       try {
-        if (old.length > 0) (await removeKeyFiles(store, next, old, { signal })).forEach(report.warn);
+        if (oldNames.length > 0) (await removeKeyFiles(store, next, oldNames, { signal })).forEach(report.warn);
       } catch (error) {
         exitCode = 1;
         report.warn(
@@ -91,14 +91,14 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
         );
       }
       const { epoch, created: begins } = next.epochs.at(-1)!;
-      report.done({ store: store.id, epoch, begins, shutOut: staying?.shutOut ?? [] }, () =>
+      report.done({ store: store.id, epoch, begins, shutOut: remainingOwners?.shutOut ?? [] }, () =>
         [
           `started key epoch ${epoch}`,
           overlap === undefined
             ? 'The old writer and maintenance keys are no longer valid.'
             : `The old writer and maintenance keys are valid until ${begins}.`,
           'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys keeper`.',
-          ...(staying?.shutOut ?? []).map((name) => `${name} is revoked and cannot decrypt new backups.`),
+          ...(remainingOwners?.shutOut ?? []).map((name) => `${name} is revoked and cannot decrypt new backups.`),
         ].join('\n'),
       );
       return exitCode;
@@ -142,32 +142,32 @@ async function planRemainingOwners({
   readonly given: readonly NewOwner[];
   readonly secrets: OwnerSecrets;
 }): Promise<RemainingOwners> {
-  const listed = files.map(inspectKeyFile);
-  const going = new Set(shutOut.map((reference) => findKeyFile(listed, reference).name));
+  const keyFiles = files.map(inspectKeyFile);
+  const removedNames = new Set(shutOut.map((reference) => findKeyFile(keyFiles, reference).name));
   const owners: RemainingOwner[] = given.map((owner) => ({
     make: async (next, onIdentity) => (await createOwner(next, owner, onIdentity)).keyFile,
   }));
-  const left: string[] = [];
-  for (const file of files.filter(({ name }) => !going.has(name))) {
+  const unmatchedNames: string[] = [];
+  for (const file of files.filter(({ name }) => !removedNames.has(name))) {
     const label = labelOfKeyFile(file.name);
     if (label === undefined || given.some((owner) => owner.label === label)) continue;
     const passphrases = given.flatMap((owner) => (owner.kind === 'passphrase' ? [owner.passphrase] : []));
     if ((await identifyKeyFileOwner(file, { identities: [], passphrases })) !== undefined) continue;
-    const own = await identifyKeyFileOwner(file, secrets);
-    if (own === undefined) left.push(file.name);
+    const fileOwner = await identifyKeyFileOwner(file, secrets);
+    if (fileOwner === undefined) unmatchedNames.push(file.name);
     else {
       owners.push({
         async make(next) {
-          const bytes = await encryptMasterKeys(next, own);
+          const bytes = await encryptMasterKeys(next, fileOwner);
           return { name: KEY_FOLDER + keyFileName(label, bytes), bytes };
         },
       });
     }
   }
-  if (left.length > 0) {
+  if (unmatchedNames.length > 0) {
     throw new CliError(
       'keys.left-behind',
-      `These owners would lose access as well: ${left.join(', ')}. Nothing was changed.`,
+      `These owners would lose access as well: ${unmatchedNames.join(', ')}. Nothing was changed.`,
       {
         advice:
           'Give each of them with --recipient LABEL=AGE1… or --new-passphrase-file, or revoke them with --revoke.',
@@ -185,7 +185,7 @@ async function planRemainingOwners({
       : owner.kind === 'recipient' && !owner.recipient.startsWith('age1pq1');
   return {
     owners,
-    shutOut: [...going],
+    shutOut: [...removedNames],
     classic: given.filter(isNotPostQuantum).map(({ label }) => ({ label, postQuantum: false })),
   };
 }

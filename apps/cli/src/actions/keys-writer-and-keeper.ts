@@ -49,8 +49,8 @@ async function writeNewKey(
         storage,
         buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
-      const use = { given: options, sourceOf, environment, report, signal };
-      const bundle = await openOwnerBundle(store, use);
+      const keyContext = { given: options, sourceOf, environment, report, signal };
+      const bundle = await openOwnerBundle(store, keyContext);
       await requireNewestEpoch(store, bundle);
       return { credential: await make(bundle, store), description: await describeStore(store) };
     },

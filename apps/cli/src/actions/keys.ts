@@ -61,9 +61,9 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-      const listed = (await readKeyFiles(storage, signal)).map(inspectKeyFile);
-      const epochs = listed.flatMap(({ epoch }) => (epoch === undefined ? [] : [epoch]));
-      return { files: listed, begun: await readEpochStartTimes(store, epochs) };
+      const keyFiles = (await readKeyFiles(storage, signal)).map(inspectKeyFile);
+      const epochs = keyFiles.flatMap(({ epoch }) => (epoch === undefined ? [] : [epoch]));
+      return { files: keyFiles, begun: await readEpochStartTimes(store, epochs) };
     },
   );
   const newest = Math.max(1, ...files.map(({ epoch = 1 }) => epoch));
@@ -140,12 +140,12 @@ function credentialDocument({ file, credential, isGood }: ListedCredential) {
 
 function credentialRow({ file, credential, isGood }: ListedCredential): string[] {
   const { role, current, issued } = credential;
-  const only =
+  const onlyCluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
   const creationNote = issued === undefined ? '' : `, created ${formatTime(issued)}`;
   return [
     file,
-    `${describeRole(role)} key${only === undefined ? '' : ` for ${only}`}, epoch ${current}${creationNote}`,
+    `${describeRole(role)} key${onlyCluster === undefined ? '' : ` for ${onlyCluster}`}, epoch ${current}${creationNote}`,
     isGood ? 'newest' : 'REPLACED',
   ];
 }
@@ -204,11 +204,11 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
       await requireNewestEpoch(store, bundle);
       const createdOwners: CreatedOwner[] = [];
       for (const owner of owners) {
-        const one = await createOwner(bundle, owner, (file) =>
+        const newOwner = await createOwner(bundle, owner, (file) =>
           report.note(`wrote the identity file ${file}`),
         );
-        await storage.put(one.keyFile.name, one.keyFile.bytes);
-        createdOwners.push(one);
+        await storage.put(newOwner.keyFile.name, newOwner.keyFile.bytes);
+        createdOwners.push(newOwner);
       }
       const warning = notPostQuantumWarning(createdOwners);
       if (warning !== undefined) report.warn(warning);
@@ -245,11 +245,11 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
         buildStoreOpeningOptions(storage, { storeId, environment, report }),
       );
       requireStoreId(store, storeId);
-      const all = await readKeyFiles(storage, signal);
-      const files = all.map(inspectKeyFile);
+      const keyFileContents = await readKeyFiles(storage, signal);
+      const files = keyFileContents.map(inspectKeyFile);
       const file = findKeyFile(files, reference);
       requireOwnerKeyFile(file.name);
-      if (!files.some((other) => other !== file && other.damage === undefined)) {
+      if (!files.some((otherFile) => otherFile !== file && otherFile.damage === undefined)) {
         throw new CliError(
           'keys.last',
           `${file.name} is the last key file that can be used; without it, no backup could be restored.`,
@@ -258,12 +258,12 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       }
       const bundle = await openWithRemainingOwner(
         file.name,
-        all.filter(({ name, removalMarker }) => name !== file.name && removalMarker === undefined),
+        keyFileContents.filter(({ name, removalMarker }) => name !== file.name && removalMarker === undefined),
         await readOwnerSecrets({ given: options, sourceOf, report }),
         store.id,
       );
-      const left = await removeKeyFiles(store, bundle, [file.name], { signal });
-      left.forEach(report.warn);
+      const removalWarnings = await removeKeyFiles(store, bundle, [file.name], { signal });
+      removalWarnings.forEach(report.warn);
       report.warn(REMOVAL_WARNING);
       report.done({ removed: file.name, note: REMOVAL_WARNING }, () => `removed ${file.name}`);
       return 0;
@@ -277,12 +277,12 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
  */
 async function openWithRemainingOwner(
   removed: string,
-  staying: readonly NamedKeyFile[],
+  remainingFiles: readonly NamedKeyFile[],
   secrets: OwnerSecrets,
   store: string,
 ): Promise<MasterBundle> {
   try {
-    return await openKeyFiles(staying, secrets, store);
+    return await openKeyFiles(remainingFiles, secrets, store);
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
     throw new CliError(
@@ -311,16 +311,16 @@ function requireOwnerKeyFile(name: string): void {
 
 /** @throws CliError `keys.not-found`, `keys.ambiguous` */
 export function findKeyFile(files: readonly ListedKeyFile[], reference: string): ListedKeyFile {
-  const wanted = reference.startsWith(KEYS_PREFIX) ? reference.slice(KEYS_PREFIX.length) : reference;
-  const exact = files.filter(({ name, label }) => name === wanted || label === wanted);
-  const matches = exact.length > 0 ? exact : files.filter(({ name }) => name.startsWith(wanted));
-  const [found, ...more] = matches;
-  if (found !== undefined && more.length === 0) return found;
+  const requestedName = reference.startsWith(KEYS_PREFIX) ? reference.slice(KEYS_PREFIX.length) : reference;
+  const exactMatches = files.filter(({ name, label }) => name === requestedName || label === requestedName);
+  const matches = exactMatches.length > 0 ? exactMatches : files.filter(({ name }) => name.startsWith(requestedName));
+  const [keyFile, ...otherMatches] = matches;
+  if (keyFile !== undefined && otherMatches.length === 0) return keyFile;
   throw new CliError(
-    found === undefined ? 'keys.not-found' : 'keys.ambiguous',
-    found === undefined
-      ? `No key file of the store begins with ${JSON.stringify(wanted)}.`
-      : `${JSON.stringify(wanted)} could be any of ${matches.map(({ name }) => name).join(', ')}.`,
+    keyFile === undefined ? 'keys.not-found' : 'keys.ambiguous',
+    keyFile === undefined
+      ? `No key file of the store begins with ${JSON.stringify(requestedName)}.`
+      : `${JSON.stringify(requestedName)} could be any of ${matches.map(({ name }) => name).join(', ')}.`,
     { advice: 'See `etcd-kloset keys list` for their names.' },
   );
 }

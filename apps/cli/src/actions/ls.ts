@@ -17,9 +17,9 @@ import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 export const ls: Action<typeof lsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, below] = invocation.arguments as [string, string | undefined];
+  const [reference, prefixArgument] = invocation.arguments as [string, string | undefined];
   return withSnapshotView(invocation, reference, async (view) => {
-    const range: KeyRange = { prefix: await resolvePrefix(view, below, options.prefix), signal };
+    const range: KeyRange = { prefix: await resolvePrefix(view, prefixArgument, options.prefix), signal };
     const isLong = options.long === true;
     const count =
       options.recursive === true
@@ -38,7 +38,7 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
             head: `     KEYS      SIZE${isLong ? LONG_TITLES : '  KEY'}`,
           });
     if (count === 0)
-      report.note(`there are no keys${below === undefined ? '' : ` under ${below}`} in ${view.title}`);
+      report.note(`there are no keys${prefixArgument === undefined ? '' : ` under ${prefixArgument}`} in ${view.title}`);
     return 0;
   });
 };
@@ -49,11 +49,11 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
  */
 export async function resolvePrefix(
   view: KeyView,
-  below: string | undefined,
+  prefixArgument: string | undefined,
   isPrefix = false,
 ): Promise<Uint8Array | undefined> {
-  if (below === undefined) return undefined;
-  const prefix = parseKey(below);
+  if (prefixArgument === undefined) return undefined;
+  const prefix = parseKey(prefixArgument);
   if (isPrefix) return prefix;
   const folder = Buffer.concat([prefix, Buffer.from('/')]);
   return (await firstKeyWithPrefix(view, folder)) === undefined ? prefix : folder;

@@ -25,8 +25,8 @@ export const locksList: Action<typeof locksListOptions> = async ({
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-    const use = { given: options, sourceOf, environment, report, signal };
-    const ring = await openGivenKeyIfAny(store, 'read', use);
+    const keyContext = { given: options, sourceOf, environment, report, signal };
+    const ring = await openGivenKeyIfAny(store, 'read', keyContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
     const survey = await surveyLocks(store, { cluster, ring, signal });
     report.answer({ store: storage.url, ...lockSurveyDocument(survey) }, () =>
@@ -55,11 +55,11 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
     const days = options.days ?? (await defaultLockDays(storage, signal));
-    const use = { given: options, sourceOf, environment, report, signal };
-    const ring = await openGivenKeyIfAny(store, 'keep', use);
+    const keyContext = { given: options, sourceOf, environment, report, signal };
+    const ring = await openGivenKeyIfAny(store, 'keep', keyContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const done = await extendLocks(store, { days, cluster, ring, signal });
-    const { before, until, extended, enough, failed, reason } = done;
+    const extension = await extendLocks(store, { days, cluster, ring, signal });
+    const { before, until, extended, enough, failed, reason } = extension;
     report.answer(
       {
         store: storage.url,
@@ -117,8 +117,8 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
   ];
 }
 
-function formatObjectList({ count, names }: CountedNames, what: string): string[] {
+function formatObjectList({ count, names }: CountedNames, description: string): string[] {
   if (count === 0) return [];
-  const more = count > names.length ? [`  and ${count - names.length} more`] : [];
-  return [`${count} ${what}:`, ...names.map((name) => `  ${name}`), ...more];
+  const remainderLines = count > names.length ? [`  and ${count - names.length} more`] : [];
+  return [`${count} ${description}:`, ...names.map((name) => `  ${name}`), ...remainderLines];
 }

@@ -44,8 +44,8 @@ export async function runPrune(
     keepFollowedMs: keepChangeLog,
     signal,
   });
-  const named = await listClusters(store, ring);
-  const names = new Map(named.map((each) => [each.cluster.id, each.name]));
+  const namedClusters = await listClusters(store, ring);
+  const names = new Map(namedClusters.map((each) => [each.cluster.id, each.name]));
   const clusterName = ({ cluster: id }: PrunedCluster): string => names.get(id) ?? id;
   for (const each of clusters) {
     for (const warning of each.warnings) if (warning !== each.stopped?.message) report.warn(warning);
@@ -90,9 +90,9 @@ function formatPruned(
   name: string,
   dryRun: boolean,
 ): string[] {
-  const would = dryRun ? 'would be ' : '';
+  const dryRunPrefix = dryRun ? 'would be ' : '';
   return [
-    `${name}: ${plural(removed.length, 'snapshot')} ${would}removed, ${plural(freed.objects, 'object')} (${formatBytes(freed.bytes)}) ${would}freed`,
+    `${name}: ${plural(removed.length, 'snapshot')} ${dryRunPrefix}removed, ${plural(freed.objects, 'object')} (${formatBytes(freed.bytes)}) ${dryRunPrefix}freed`,
     ...(followed === 0 ? [] : [`  including ${plural(followed, 'change-log object')}`]),
     ...waiting.map(
       ({ why, objects, bytes, from }) =>

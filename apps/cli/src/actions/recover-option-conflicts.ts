@@ -39,10 +39,10 @@ export function requireCompatibleOptions({
 }: Pick<Invocation<typeof recoverOptions>, 'options' | 'sourceOf' | 'arguments'>): void {
   const isOnCommandLine = (name: Name): boolean =>
     sourceOf(name) === 'command line' && options[name] !== false;
-  for (const [mode, others, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {
-    const other = others.find(isOnCommandLine);
-    if (other !== undefined)
-      throw new UsageError(`${flagName(mode)} and ${flagName(other)} cannot be combined.`, reason);
+  for (const [mode, conflictingOptions, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {
+    const conflictingOption = conflictingOptions.find(isOnCommandLine);
+    if (conflictingOption !== undefined)
+      throw new UsageError(`${flagName(mode)} and ${flagName(conflictingOption)} cannot be combined.`, reason);
     if (mode !== 'ssh' && snapshot !== undefined)
       throw new UsageError(`${flagName(mode)} takes no snapshot.`, reason);
   }
@@ -61,7 +61,7 @@ export function requireCompatibleOptions({
     );
   }
   const hosts = [...options.ssh, ...options.rejoin];
-  const twice = hosts.find((host, at) => hosts.indexOf(host) !== at);
-  if (twice !== undefined)
-    throw new UsageError(`${twice} is named twice.`, 'Name each host once, in --ssh or in --rejoin.');
+  const duplicateHost = hosts.find((host, at) => hosts.indexOf(host) !== at);
+  if (duplicateHost !== undefined)
+    throw new UsageError(`${duplicateHost} is named twice.`, 'Name each host once, in --ssh or in --rejoin.');
 }

@@ -73,7 +73,7 @@ function listRepeatedOptions({ options, sourceOf }: RecoverInvocation): CommandO
 
 async function withOwnerStore<Result>(
   invocation: RecoverInvocation,
-  work: (opened: OwnerStore) => Promise<Result>,
+  work: (openedStore: OwnerStore) => Promise<Result>,
 ): Promise<Result> {
   const { store: address } = invocation.options;
   if (address === undefined)

@@ -90,7 +90,7 @@ async function repairUntilDone(
   from: Store | undefined,
   { options, report, signal, ask }: RepairInvocation,
 ): Promise<Outcome> {
-  const done: RepairStep[] = [];
+  const completedSteps: RepairStep[] = [];
   for (let round = 1; ; round++) {
     const plan = await planRepair(store, ring, {
       from,
@@ -101,19 +101,19 @@ async function repairUntilDone(
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
     const { steps, left } = plan;
-    if (steps.length === 0 || round > MAX_ROUNDS) return { done, failed: [], planned: steps, left };
+    if (steps.length === 0 || round > MAX_ROUNDS) return { done: completedSteps, failed: [], planned: steps, left };
     if (options.yes !== true) {
-      if (ask === undefined) return { done, failed: [], planned: steps, left };
+      if (ask === undefined) return { done: completedSteps, failed: [], planned: steps, left };
       report.explain(['Repair plan:', ...steps.map((step) => `  ${formatStep(step)}`)].join('\n'));
       const answer = await ask('Continue? Type yes: ');
-      if (answer.trim().toLowerCase() !== 'yes') return { done, failed: [], planned: steps, left };
+      if (answer.trim().toLowerCase() !== 'yes') return { done: completedSteps, failed: [], planned: steps, left };
     }
     const result = await repairStore(plan, { from, signal }, (step) => {
       report.note(formatStep(step));
     });
-    done.push(...result.done);
+    completedSteps.push(...result.done);
     // Another round would fail in the same way.
-    if (result.failed.length > 0) return { done, failed: [...result.failed], planned: [], left };
+    if (result.failed.length > 0) return { done: completedSteps, failed: [...result.failed], planned: [], left };
   }
 }
 
@@ -153,9 +153,9 @@ function formatStep(step: RepairStep): string {
 
 function formatLostKeys(keys: readonly Uint8Array[]): string {
   if (keys.length === 0) return '';
-  const named = keys.slice(0, MAX_KEYS_LISTED).map((key) => Buffer.from(key).toString());
-  const more = keys.length - named.length;
-  return `, affecting the keys ${named.join(', ')}${more > 0 ? ` and ${formatCount(more)} more` : ''}`;
+  const shownKeys = keys.slice(0, MAX_KEYS_LISTED).map((key) => Buffer.from(key).toString());
+  const omittedCount = keys.length - shownKeys.length;
+  return `, affecting the keys ${shownKeys.join(', ')}${omittedCount > 0 ? ` and ${formatCount(omittedCount)} more` : ''}`;
 }
 
 function formatRepairResult({ done, failed, planned, left }: Outcome): string {

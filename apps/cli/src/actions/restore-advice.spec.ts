@@ -53,11 +53,11 @@ describe('buildOtherMemberCommands', () => {
 
   it('passes on the revision that this member was restored to', () => {
     const whole = snapshot(5);
-    const moment = { ...whole, summary: { ...whole.summary, revision: 42 }, whole };
-    expect(buildOtherMemberCommands(moment, plan, options)[0]!.command).toContain(
+    const restorePoint = { ...whole, summary: { ...whole.summary, revision: 42 }, whole };
+    expect(buildOtherMemberCommands(restorePoint, plan, options)[0]!.command).toContain(
       ' --revision 42 --data-dir ',
     );
-    expect(commandsWithoutEtcdutl(moment, options).join('\n')).toContain(' --revision 42 --key-file ');
+    expect(commandsWithoutEtcdutl(restorePoint, options).join('\n')).toContain(' --revision 42 --key-file ');
   });
 
   it('uses absolute paths for the store and the key, because the command runs on another host', () => {

@@ -90,7 +90,7 @@ export function nextSteps(
   const { name = 'default', initialCluster } = plan;
   const isApart = plan.walDir !== undefined && plan.walDir.within === undefined;
   const folders = [plan.dataDir, ...(isApart ? [plan.walDir] : [])];
-  const others = (initialCluster?.size ?? 1) > 1;
+  const hasOtherMembers = (initialCluster?.size ?? 1) > 1;
   // The files get the owner of their folder, so only folders of root may need a chown.
   const ofRoot = folders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
   return [
@@ -99,7 +99,7 @@ export function nextSteps(
           `If etcd does not run as root, change the owner of the files: ${shellCommand(['chown', '-R', 'etcd:', ...ofRoot.map(({ path: folder }) => folder)])}`,
         ]
       : []),
-    ...(others
+    ...(hasOtherMembers
       ? ['Run the commands above on the other members, then start all of them at about the same time.']
       : []),
     `Start etcd: ${shellCommand(['etcd', '--name', name, '--data-dir', plan.dataDir.path, ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path])])} … with its own URLs and certificates` +
@@ -235,20 +235,20 @@ export function nextStepsForFile(
     token: newClusterToken(snapshot.summary.id),
     bumpRevision,
   });
-  const same = bumpRevision > 0 ? 'token and the same bump' : 'token';
+  const sharedSettings = bumpRevision > 0 ? 'token and the same bump' : 'token';
   const bumped = inFile > 0 ? ` The file already includes the bump by ${formatCount(inFile)}.` : '';
   const unknown =
     snapshot.summary.encoding === 'opaque' && options.bumpRevision === undefined
       ? ` If this is a Kubernetes cluster (the snapshot could not be inspected), add --bump-revision=${KUBERNETES_BUMP} --mark-compacted.`
       : '';
-  const how =
+  const instruction =
     'Restore every member of the new cluster from this same file, with the same ' +
-    `${same}, but with its own name and peer URLs.${bumped}${unknown}`;
+    `${sharedSettings}, but with its own name and peer URLs.${bumped}${unknown}`;
   return {
-    steps: [how, ...commands.map(({ command }) => command)],
+    steps: [instruction, ...commands.map(({ command }) => command)],
     text: [
       'Next:',
-      `  ${how}`,
+      `  ${instruction}`,
       ...commands.map(({ name, command }) => `\n  # ${name ?? 'each member'}\n  ${command}`),
     ].join('\n'),
   };

@@ -9,7 +9,7 @@ import { pickBumpOptions } from './restore-advice.ts';
 export function requireValidDestinationOptions({
   options,
   sourceOf,
-  arguments: [, below],
+  arguments: [, prefixArgument],
 }: Invocation<typeof restoreOptions>): void {
   if (options.output === '-') {
     throw new UsageError(
@@ -30,13 +30,13 @@ export function requireValidDestinationOptions({
     );
   }
   if (
-    (options.revision !== undefined || options.time !== undefined || below !== undefined) &&
+    (options.revision !== undefined || options.time !== undefined || prefixArgument !== undefined) &&
     options.output === undefined &&
     options.dataDir === undefined &&
     options.thawPlan !== true
   ) {
     throw new UsageError(
-      `${below === undefined ? '--revision and --time select' : 'PREFIX selects'} keys, and ${below === undefined ? 'have' : 'has'} no effect on attached files.`,
+      `${prefixArgument === undefined ? '--revision and --time select' : 'PREFIX selects'} keys, and ${prefixArgument === undefined ? 'have' : 'has'} no effect on attached files.`,
       'Give --output FILE or --data-dir DIR as well.',
     );
   }

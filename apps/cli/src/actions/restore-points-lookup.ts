@@ -40,7 +40,7 @@ export function printRevisionLookup(
     report.warn(
       `revision ${revision} exists in several timelines, because the cluster was rolled back: choose by the time`,
     );
-  const found = locations.flat().map(({ base, range }) => ({
+  const matches = locations.flat().map(({ base, range }) => ({
     cluster: base.cluster,
     snapshot: base.id,
     time: base.time,
@@ -50,8 +50,8 @@ export function printRevisionLookup(
     isFollowed: revision > revisionRange(base).to,
     command: restoreCommand(base, ['--revision', String(revision)], invocation),
   }));
-  report.answer(found, () =>
-    found
+  report.answer(matches, () =>
+    matches
       .map(({ cluster, snapshot, time, from, to, timeline, currentTimeline, isFollowed, command }) =>
         [
           `revision ${formatCount(revision)} of ${cluster}`,
@@ -75,13 +75,13 @@ export function formatTimeline(number: number, isCurrent: boolean): string {
 }
 
 function revisionNotFoundError(ranges: readonly RestorePoints[], revision: number): CliError {
-  const below = ranges.filter(({ to }) => to < revision).sort((a, b) => b.to - a.to)[0];
-  const above = ranges.filter(({ from }) => from > revision).sort((a, b) => a.from - b.from)[0];
+  const rangeBefore = ranges.filter(({ to }) => to < revision).sort((a, b) => b.to - a.to)[0];
+  const rangeAfter = ranges.filter(({ from }) => from > revision).sort((a, b) => a.from - b.from)[0];
   const describe = (nearest: number, { id, cluster }: SnapshotSummary): string =>
     `${nearest} (snapshot ${id} of ${cluster})`;
   const nearest = [
-    ...(below === undefined ? [] : [describe(below.to, below.snapshots.at(-1)!)]),
-    ...(above === undefined ? [] : [describe(above.from, above.snapshots[0]!)]),
+    ...(rangeBefore === undefined ? [] : [describe(rangeBefore.to, rangeBefore.snapshots.at(-1)!)]),
+    ...(rangeAfter === undefined ? [] : [describe(rangeAfter.from, rangeAfter.snapshots[0]!)]),
   ];
   return new CliError('moment.none', `no snapshot holds revision ${revision}`, {
     advice:
@@ -97,8 +97,8 @@ export function printTimeLookup(
   at: Date,
   invocation: RestorePointsInvocation,
 ): void {
-  const found = catalogs.map((catalog) => findAroundTime(catalog, at, invocation));
-  invocation.report.answer(found, () => found.map(formatAroundTime).join('\n\n'));
+  const neighbours = catalogs.map((catalog) => findAroundTime(catalog, at, invocation));
+  invocation.report.answer(neighbours, () => neighbours.map(formatAroundTime).join('\n\n'));
 }
 
 function findAroundTime(
@@ -108,11 +108,11 @@ function findAroundTime(
 ) {
   const before = intact.findLast(({ time }) => Date.parse(time) <= at.getTime());
   const after = intact.find(({ time }) => Date.parse(time) > at.getTime());
-  const own = ranges.filter(({ timeline }) => timeline.snapshots.some((each) => each === before));
+  const timelineRanges = ranges.filter(({ timeline }) => timeline.snapshots.some((each) => each === before));
   const point =
-    own[0] && Date.parse(before!.time) < at.getTime() ? findRevisionAtTime(own[0].timeline, at) : undefined;
-  const base = point && chooseBaseSnapshot(own, point.revision);
-  const continuesBefore = own[0]?.timeline.snapshots.some((each) => each === after) === true;
+    timelineRanges[0] && Date.parse(before!.time) < at.getTime() ? findRevisionAtTime(timelineRanges[0].timeline, at) : undefined;
+  const base = point && chooseBaseSnapshot(timelineRanges, point.revision);
+  const continuesBefore = timelineRanges[0]?.timeline.snapshots.some((each) => each === after) === true;
   return {
     cluster: intact[0]!.cluster,
     at: at.toISOString(),

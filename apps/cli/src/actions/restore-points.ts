@@ -34,13 +34,13 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
   const prefix = parsePrefixArgument(invocation);
   return withStore(invocation, prefix === undefined ? 'read' : 'decrypt', async (store, ring) => {
     await requireCluster(store, ring, options.cluster);
-    const all: ClusterCatalog[] = [];
+    const clusterCatalogs: ClusterCatalog[] = [];
     for (const cluster of await selectClusters(store, ring, options.cluster))
-      all.push({ cluster, ...(await readRestorePoints(cluster, signal)) });
-    all.flatMap(({ warnings }) => warnings).forEach(report.warn);
+      clusterCatalogs.push({ cluster, ...(await readRestorePoints(cluster, signal)) });
+    clusterCatalogs.flatMap(({ warnings }) => warnings).forEach(report.warn);
     const listsChanges = at === undefined && revision === undefined && prefix !== undefined;
     // An incomplete snapshot cannot be restored, but it still shows changes.
-    const catalogs = all
+    const catalogs = clusterCatalogs
       .filter(({ counting, intact }) => (listsChanges ? counting : intact).length > 0)
       .sort((a, b) => (a.counting[0]!.cluster < b.counting[0]!.cluster ? -1 : 1));
     if (catalogs.length === 0) report.note('there are no restorable snapshots');
@@ -53,7 +53,7 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
         invocation,
       );
     return reportUnreadable(
-      all.flatMap(({ unreadable }) => unreadable),
+      clusterCatalogs.flatMap(({ unreadable }) => unreadable),
       report,
     );
   });

@@ -125,7 +125,7 @@ async function prepareAttachments(
 async function planDataDirWithFallback(
   snapshot: OpenedSnapshot,
   dataDir: string,
-  { options, signal, report, arguments: [, below] }: RestoreInvocation,
+  { options, signal, report, arguments: [, prefixArgument] }: RestoreInvocation,
   plan?: RestorePlan,
 ): Promise<DataDirPlan> {
   const { clusterVersion } = plan?.baseState ?? {};
@@ -150,7 +150,7 @@ async function planDataDirWithFallback(
             `A container image on this host contains etcdutl. If you trust that it is etcd's image, add --etcdutl ${inImage.path}`,
           ];
     const { highestRevision } = await planRevisionBump(snapshot, options, signal);
-    const commands = commandsWithoutEtcdutl(snapshot, { ...options, below, highestRevision });
+    const commands = commandsWithoutEtcdutl(snapshot, { ...options, below: prefixArgument, highestRevision });
     throw new SnapshotOperationError(error.code, error.message, {
       advice: [error.advice, ...image, ...commands].join('\n'),
       context: error.context,
@@ -190,7 +190,7 @@ async function restoreSnapshotFile(
     signal,
   });
   const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restored;
-  const attached = await writeAttachmentsIfRequested(attachments, options.attachments);
+  const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
   const next = nextStepsForFile(plan, restored, options);
   // --json: with --output
   report.answer(
@@ -210,7 +210,7 @@ async function restoreSnapshotFile(
       leasesMade,
       ...restorePointDocument(plan),
       alarms: baseState.alarms,
-      attachments: attached,
+      attachments: writtenAttachments,
       warnings,
       next: next.steps,
     },
@@ -229,7 +229,7 @@ async function restoreSnapshotFile(
               ? `${formatHash(statusHash)}${bumpRevision === 0 && snapshot.whole === undefined ? ', as backed up' : ''}`
               : undefined,
           ],
-          ['attachments', formatAttachments(attached, options.attachments)],
+          ['attachments', formatAttachments(writtenAttachments, options.attachments)],
         ]),
         '',
         next.text,
@@ -244,7 +244,7 @@ async function restoreDataDirectory(
   invocation: RestoreInvocation,
 ): Promise<void> {
   const { options, report, signal } = invocation;
-  const [, below] = invocation.arguments;
+  const [, prefixArgument] = invocation.arguments;
   const { snapshot } = restorePlan;
   const { summary } = snapshot;
   const { alarms } = restorePlan.baseState;
@@ -258,11 +258,11 @@ async function restoreDataDirectory(
     warn: report.warn,
     signal,
   });
-  const attached = await writeAttachmentsIfRequested(attachments, options.attachments);
+  const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
   // A remote URL is passed on as given, because its canonical form lacks the login parameters. A folder
   // becomes absolute.
   const store = storeUrl.startsWith('file:') ? storeUrl : options.store;
-  const others = buildOtherMemberCommands(snapshot, plan, { ...options, below, store });
+  const otherMemberCommands = buildOtherMemberCommands(snapshot, plan, { ...options, below: prefixArgument, store });
   const next = [...stepsBeforeStart(snapshot, plan), ...nextSteps(snapshot, plan, alarms)];
   const { tool, name, bumpRevision } = plan;
   // --json: with --data-dir
@@ -287,9 +287,9 @@ async function restoreDataDirectory(
       leasesMade: snapshotFile.leasesMade,
       ...restorePointDocument(restorePlan),
       alarms,
-      attachments: attached,
+      attachments: writtenAttachments,
       warnings: [...restorePlan.warnings, ...plan.warnings],
-      otherMembers: others,
+      otherMembers: otherMemberCommands,
       next,
     },
     () =>
@@ -306,14 +306,14 @@ async function restoreDataDirectory(
             formatRestoredRevision(snapshot, { revision: summary.revision + bumpRevision, bumpRevision }),
           ],
           ['created with', `${tool.program} ${tool.version}`],
-          ['attachments', formatAttachments(attached, options.attachments)],
+          ['attachments', formatAttachments(writtenAttachments, options.attachments)],
         ]),
-        ...(others.length === 0
+        ...(otherMemberCommands.length === 0
           ? []
           : [
               '',
               'On the other members, from the same snapshot:',
-              ...others.map(({ name: other, command }) => `\n  # ${other}\n  ${command}`),
+              ...otherMemberCommands.map(({ name: memberName, command }) => `\n  # ${memberName}\n  ${command}`),
             ]),
         '',
         'Next:',
@@ -333,8 +333,8 @@ function prefixDocument({ below }: OpenedSnapshot) {
  */
 function formatPrefixSummary({ below, summary }: OpenedSnapshot): string | undefined {
   if (below === undefined) return undefined;
-  const what = `${formatCount(below.keys)} under ${formatKey(latin1(below.prefix))}`;
-  return `${what}; all ${formatCount(summary.rows.total)} rows match their backed-up checksums`;
+  const subsetText = `${formatCount(below.keys)} under ${formatKey(latin1(below.prefix))}`;
+  return `${subsetText}; all ${formatCount(summary.rows.total)} rows match their backed-up checksums`;
 }
 
 async function restoreAttachmentsOnly(
@@ -345,10 +345,10 @@ async function restoreAttachmentsOnly(
   const { summary } = snapshot;
   const attachments = await prepareAttachments(snapshot, invocation);
   if (attachments.length === 0) report.warn(`snapshot ${summary.id} has no attachments`);
-  const attached = await writeAttachmentsIfRequested(attachments, options.attachments);
+  const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
   // --json: with only --attachments
-  report.answer({ snapshot: summary.id, cluster: summary.cluster, attachments: attached }, () =>
-    attached.length === 0 ? '' : `restored ${formatAttachments(attached, options.attachments)!}`,
+  report.answer({ snapshot: summary.id, cluster: summary.cluster, attachments: writtenAttachments }, () =>
+    writtenAttachments.length === 0 ? '' : `restored ${formatAttachments(writtenAttachments, options.attachments)!}`,
   );
 }
 

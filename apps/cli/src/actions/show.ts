@@ -17,8 +17,8 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
   const { options, sourceOf, report, signal } = invocation;
   const [reference] = invocation.arguments as [string];
   // If an owner key is given, it is preferred, because only it can count the keys.
-  const need = chooseKey(options, sourceOf, 'decrypt') === 'owner' ? 'decrypt' : 'read';
-  const { summary, loss, counts } = await withStore(invocation, need, async (store, ring) => {
+  const keyPurpose = chooseKey(options, sourceOf, 'decrypt') === 'owner' ? 'decrypt' : 'read';
+  const { summary, loss, counts } = await withStore(invocation, keyPurpose, async (store, ring) => {
     const snapshot = await openNamedSnapshot(store, ring, reference, options.cluster, report.warn, 'show');
     const isCountable = ring.role === 'owner' && snapshot.summary.encoding === 'rows';
     return {

@@ -25,10 +25,10 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
   for (const warning of warnings) report.warn(warning);
   const key = parseSigningKey(text);
   const storage = { report, signal, retryTimeoutMs: options.retryTimeout };
-  return withStorage(options.store, storage, async (opened) => {
+  return withStorage(options.store, storage, async (storage) => {
     const store = await openStore(
-      opened,
-      buildStoreOpeningOptions(opened, { storeId: options.storeId, environment, report }),
+      storage,
+      buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
     );
     const ring = await openGivenKey(store, 'backup', {
       given: options,
@@ -37,23 +37,23 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
       report,
       signal,
     });
-    const found = await listUnsignedDefinitions(store, ring, [createPublicKey(key)]);
-    const printResult = (signed: boolean, sentence: string): void =>
-      report.answer({ signed, definitions: found.map(definitionDocument) }, () => sentence);
-    if (found.length === 0) {
+    const unsignedDefinitions = await listUnsignedDefinitions(store, ring, [createPublicKey(key)]);
+    const printResult = (isSigned: boolean, sentence: string): void =>
+      report.answer({ signed: isSigned, definitions: unsignedDefinitions.map(definitionDocument) }, () => sentence);
+    if (unsignedDefinitions.length === 0) {
       printResult(true, 'Every definition is signed.');
       return 0;
     }
-    report.explain(found.map(formatDefinition).join('\n'));
-    if (options.yes !== true && (await ask?.(confirmationPrompt(found.length)))?.trim() !== 'yes') {
+    report.explain(unsignedDefinitions.map(formatDefinition).join('\n'));
+    if (options.yes !== true && (await ask?.(confirmationPrompt(unsignedDefinitions.length)))?.trim() !== 'yes') {
       printResult(
         false,
         `Nothing was signed.${ask === undefined ? ' Run the command again with --yes to sign.' : ''}`,
       );
       return 1;
     }
-    for (const definition of found) await signDefinition(store, ring, definition, key, new Date());
-    printResult(true, `signed ${plural(found.length, 'definition')}; the services see them within 5 minutes`);
+    for (const definition of unsignedDefinitions) await signDefinition(store, ring, definition, key, new Date());
+    printResult(true, `signed ${plural(unsignedDefinitions.length, 'definition')}; the services see them within 5 minutes`);
     return 0;
   });
 };

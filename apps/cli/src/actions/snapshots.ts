@@ -27,35 +27,35 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
     return { listed: list.snapshots, unreadable: list.unreadable };
   });
-  const wanted = listed.filter(({ summary: { labels } }) =>
+  const matchingSnapshots = listed.filter(({ summary: { labels } }) =>
     options.label.every(([key, value]) => labels[key] === value),
   );
-  const late = wanted.filter((each) => each.late === 'after').map(({ summary }) => summary);
-  for (const [cluster, ofCluster] of Map.groupBy(late, (summary) => summary.cluster)) {
+  const lateSnapshots = matchingSnapshots.filter((each) => each.late === 'after').map(({ summary }) => summary);
+  for (const [cluster, ofCluster] of Map.groupBy(lateSnapshots, (summary) => summary.cluster)) {
     const ids = ofCluster.map(({ id }) => id);
     const { cause, remedy } = describeRevokedKey(ids);
     report.warn(`${cluster}: ${cause} ${remedy}`);
   }
-  if (wanted.length === 0) {
+  if (matchingSnapshots.length === 0) {
     const scope =
       options.label.length === 0 ? '' : ` with ${formatLabels(Object.fromEntries(options.label))}`;
     report.note(`there are no ${options.forgotten === true ? 'forgotten ' : ''}snapshots${scope}`);
   }
   report.answer(
-    wanted.map((each) => ({
+    matchingSnapshots.map((each) => ({
       ...snapshotDocument(each.summary),
       endedKeys: each.late === 'after',
       pinned: each.isPinned,
       incomplete: each.isIncomplete,
     })),
-    () => (wanted.length === 0 ? '' : formatSnapshotTable(wanted)),
+    () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots)),
   );
   return reportUnreadable(unreadable, report);
 };
 
-function formatSnapshotTable(listed: readonly ListedSnapshot[]): string {
-  const hasLabels = listed.some(({ summary: { labels } }) => Object.keys(labels).length > 0);
-  const hasStates = listed.some((each) => formatSnapshotFlags(each) !== '');
+function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
+  const hasLabels = snapshots.some(({ summary: { labels } }) => Object.keys(labels).length > 0);
+  const hasStates = snapshots.some((each) => formatSnapshotFlags(each) !== '');
   return formatTable(
     [
       { title: 'SNAPSHOT' },
@@ -70,7 +70,7 @@ function formatSnapshotTable(listed: readonly ListedSnapshot[]): string {
       ...(hasStates ? [{ title: 'STATE' }] : []),
       ...(hasLabels ? [{ title: 'LABELS' }] : []),
     ],
-    listed.map(({ summary, ...said }) => [
+    snapshots.map(({ summary, ...listing }) => [
       summary.id,
       summary.cluster,
       formatTime(summary.time),
@@ -80,7 +80,7 @@ function formatSnapshotTable(listed: readonly ListedSnapshot[]): string {
       formatBytes(summary.bytes.stream),
       formatBytes(summary.bytes.added),
       PROOF_LABELS[summary.proof],
-      ...(hasStates ? [formatSnapshotFlags(said)] : []),
+      ...(hasStates ? [formatSnapshotFlags(listing)] : []),
       ...(hasLabels ? [formatLabels(summary.labels)] : []),
     ]),
   );

@@ -119,12 +119,12 @@ export function formatPrometheusMetrics(
       return `kloset_problem{${pairs.join(',')}} 1`;
     }),
   ];
-  const written = 'kloset_status_timestamp_seconds';
-  const own = [
-    ...formatMetricHeader(written, 'When these metrics were written, in seconds since 1970.'),
-    `${written}{store=${quoteLabelValue(store)}} ${toSeconds(list.time)!}`,
+  const timestampMetric = 'kloset_status_timestamp_seconds';
+  const timestampLines = [
+    ...formatMetricHeader(timestampMetric, 'When these metrics were written, in seconds since 1970.'),
+    `${timestampMetric}{store=${quoteLabelValue(store)}} ${toSeconds(list.time)!}`,
   ];
-  return [...problems, ...families.flat(), ...own, ''].join('\n');
+  return [...problems, ...families.flat(), ...timestampLines, ''].join('\n');
 }
 
 function formatMetricHeader(name: string, help: string): string[] {

@@ -5,9 +5,9 @@ import { type testWebhookOptions } from '../commands/config.ts';
 import { errorDocument } from '../output/failure.ts';
 
 export const testWebhook: Action<typeof testWebhookOptions> = async (invocation) => {
-  const { arguments: given, environment, options, report, signal } = invocation;
+  const { arguments: positionals, environment, options, report, signal } = invocation;
   const config = loadConfiguration(options.config, environment);
-  const names = given.length > 0 ? given : config.webhooks.map(({ name }) => name);
+  const names = positionals.length > 0 ? positionals : config.webhooks.map(({ name }) => name);
   if (names.length === 0) {
     throw new PlatformError(
       'webhook.unknown',

@@ -69,30 +69,30 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
   if (options.withLeases === true && options.makePermanent === true)
     throw new UsageError('--with-leases and --make-permanent cannot be combined.');
   const connection = await etcdConnection(invocation);
-  return withSnapshotView(invocation, reference, async (then, reading, snapshot) => {
+  return withSnapshotView(invocation, reference, async (snapshotView, readWithThaw, snapshot) => {
     requireUsableSource(snapshot, invocation);
     limitYoungGeneration();
     const now = await viewCluster(connection, { signal });
     try {
       const { summary } = snapshot;
-      await requireSameCluster({ then, now, summary, endpoints: options.endpoints }, invocation);
-      const choices = await resolveKeyArguments(words, options.prefix === true, [then, now], report.note);
-      const pairs = await findSelectedKeysInBothViews(then, now, choices, signal);
+      await requireSameCluster({ then: snapshotView, now, summary, endpoints: options.endpoints }, invocation);
+      const choices = await resolveKeyArguments(words, options.prefix === true, [snapshotView, now], report.note);
+      const pairs = await findSelectedKeysInBothViews(snapshotView, now, choices, signal);
       const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
-      const prefixes = [...then.kubernetes, ...now.kubernetes];
+      const prefixes = [...snapshotView.kubernetes, ...now.kubernetes];
       const isKubernetesKey = (key: string): boolean => prefixes.some((each) => key.startsWith(each));
       const shouldRestoreLeasedKey = (key: string): boolean =>
         options.withLeases === true || options.makePermanent === true || isKubernetesKey(key);
-      const all = await reading(listNeededChunks, () =>
-        planWriteBack(then, now, pairs, { ...options, restoresLeased: shouldRestoreLeasedKey, signal }),
+      const writePlan = await readWithThaw(listNeededChunks, () =>
+        planWriteBack(snapshotView, now, pairs, { ...options, restoresLeased: shouldRestoreLeasedKey, signal }),
       );
-      const wanted = { summary, revision: then.revision, keys: digestKeySelection(choices) };
-      const begun =
+      const writeBackIdentity = { summary, revision: snapshotView.revision, keys: digestKeySelection(choices) };
+      const interruptedBackup =
         options.resume === undefined
           ? undefined
-          : await openInterruptedBackup(snapshot, wanted, options.resume, invocation);
-      const plan = begun === undefined ? all : await planRemainingWrites(begun, all, choices, signal);
-      if (begun === undefined) await suggestResume(snapshot, wanted, plan, invocation);
+          : await openInterruptedBackup(snapshot, writeBackIdentity, options.resume, invocation);
+      const plan = interruptedBackup === undefined ? writePlan : await planRemainingWrites(interruptedBackup, writePlan, choices, signal);
+      if (interruptedBackup === undefined) await suggestResume(snapshot, writeBackIdentity, plan, invocation);
 
       const objects = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
       const attachesLeases =
@@ -100,7 +100,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const leases = attachesLeases
         ? withShortTtlsForMissingLeases(await storedLeases(snapshot), objects)
         : undefined;
-      const facts = { then, now, summary, plan, leases, objects, endpoints: options.endpoints };
+      const facts = { then: snapshotView, now, summary, plan, leases, objects, endpoints: options.endpoints };
       const preview = formatPreview(facts);
       refuseKubernetesObjects(facts, invocation);
       if (options.dryRun === true || plan.writes.length === 0) {
@@ -111,10 +111,10 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
 
       // A resumed write-back needs no new backup: the keys that it writes are unchanged since the first one.
       const backup =
-        begun?.summary ?? (await backUpBeforeWriting(snapshot, wanted, now.revision, connection, invocation));
-      const undo = undoCommand(invocation, begun === undefined ? plan.writes : undefined, backup);
-      const goOn = resumeCommand(invocation, then.revision, summary, backup);
-      const work: Work = { then, connection, writes: plan.writes, leases, goOn, undo };
+        interruptedBackup?.summary ?? (await backUpBeforeWriting(snapshot, writeBackIdentity, now.revision, connection, invocation));
+      const undo = undoCommand(invocation, interruptedBackup === undefined ? plan.writes : undefined, backup);
+      const goOn = resumeCommand(invocation, snapshotView.revision, summary, backup);
+      const work: Work = { then: snapshotView, connection, writes: plan.writes, leases, goOn, undo };
       const outcomes = await applyWrites(work, invocation);
       report.answer(buildJsonResult(facts, { outcomes, backup, undo }), () =>
         formatOutcome(facts, { outcomes, backup, undo }),
@@ -137,8 +137,8 @@ function requireUsableSource(
 ): void {
   const { id, labels } = snapshot.summary;
   const source = labels[SOURCE_LABEL];
-  const isAnyMoment = options.revision === undefined && options.time === undefined;
-  if (reference === 'latest' && isAnyMoment && source !== undefined) {
+  const isPointUnspecified = options.revision === undefined && options.time === undefined;
+  if (reference === 'latest' && isPointUnspecified && source !== undefined) {
     throw new CliError(
       'write-back.latest',
       `the latest snapshot, ${id}, is the backup that was taken before a write-back from ${source}`,
@@ -188,11 +188,11 @@ function isBackupOfWriteBack(
 /** Opens the backup that the interrupted write-back took. @throws CliError `write-back.not-begun` */
 async function openInterruptedBackup(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
-  wanted: WriteBackIdentity,
+  writeBackIdentity: WriteBackIdentity,
   reference: string,
   { options, report }: WriteBackInvocation,
 ): Promise<OpenedSnapshot> {
-  const begun = await openNamedSnapshot(
+  const interruptedBackup = await openNamedSnapshot(
     store,
     ring,
     reference,
@@ -200,31 +200,31 @@ async function openInterruptedBackup(
     report.warn,
     'look',
   );
-  const { id, labels } = begun.summary;
-  if (isBackupOfWriteBack(begun.summary, wanted) && labels[REVISION_LABEL] === String(wanted.revision))
-    return begun;
+  const { id, labels } = interruptedBackup.summary;
+  if (isBackupOfWriteBack(interruptedBackup.summary, writeBackIdentity) && labels[REVISION_LABEL] === String(writeBackIdentity.revision))
+    return interruptedBackup;
   throw new CliError(
     'write-back.not-begun',
-    `snapshot ${id} is not the verified backup of a write-back of these keys from ${summary.id} at revision ${wanted.revision}`,
+    `snapshot ${id} is not the verified backup of a write-back of these keys from ${summary.id} at revision ${writeBackIdentity.revision}`,
     { advice: 'Run the command that the interrupted write-back printed, or omit --resume.' },
   );
 }
 
 async function planRemainingWrites(
-  begun: OpenedSnapshot,
+  interruptedBackup: OpenedSnapshot,
   plan: WriteBackPlan,
   choices: readonly KeyChoice[],
   signal: AbortSignal,
 ): Promise<WriteBackPlan> {
-  const { labels } = begun.summary;
-  const { from, to } = revisionRange(begun.summary);
+  const { labels } = interruptedBackup.summary;
+  const { from, to } = revisionRange(interruptedBackup.summary);
   const lookedAt = Math.min(to, Number(labels[SEEN_LABEL] ?? to));
   // etcd may have compacted the planned revision while the user was reading the preview.
-  const seen = await viewSnapshot(begun, { revision: Math.max(from, lookedAt), signal });
+  const backupView = await viewSnapshot(interruptedBackup, { revision: Math.max(from, lookedAt), signal });
   try {
-    return await skipChangedKeys(plan, lookedAt, seen, choices, signal);
+    return await skipChangedKeys(plan, lookedAt, backupView, choices, signal);
   } finally {
-    await seen.close();
+    await backupView.close();
   }
 }
 
@@ -234,18 +234,18 @@ async function planRemainingWrites(
  */
 async function suggestResume(
   { cluster, summary }: OpenedSnapshot,
-  wanted: WriteBackIdentity,
+  writeBackIdentity: WriteBackIdentity,
   { writes }: WriteBackPlan,
   { options, report }: WriteBackInvocation,
 ): Promise<void> {
   const isAnyLost = writes.some(({ now }) => now !== undefined);
   if (!isAnyLost || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
-  const begun = await findNewestSnapshot(cluster, (each) => isBackupOfWriteBack(each, wanted));
-  if (begun === undefined) return;
-  const revision = begun.labels[REVISION_LABEL];
-  const at = revision === String(wanted.revision) ? '' : `--revision ${revision} and `;
+  const interruptedBackup = await findNewestSnapshot(cluster, (each) => isBackupOfWriteBack(each, writeBackIdentity));
+  if (interruptedBackup === undefined) return;
+  const revision = interruptedBackup.labels[REVISION_LABEL];
+  const at = revision === String(writeBackIdentity.revision) ? '' : `--revision ${revision} and `;
   report.note(
-    `a write-back of these keys was started before, after backup ${begun.id}. If that was interrupted, add ${at}--resume ${begun.id} to keep what other clients have written since`,
+    `a write-back of these keys was started before, after backup ${interruptedBackup.id}. If that was interrupted, add ${at}--resume ${interruptedBackup.id} to keep what other clients have written since`,
   );
 }
 
@@ -286,14 +286,14 @@ async function existsInAnyView(
   return false;
 }
 
-function noSuchKeyError(word: string, [then]: readonly [KeyView, KeyView]): CliError {
+function noSuchKeyError(word: string, [snapshotView]: readonly [KeyView, KeyView]): CliError {
   return new CliError(
     'write-back.no-such-key',
-    `neither ${then.title} nor the live cluster has a key ${JSON.stringify(word)}, or any key under it`,
+    `neither ${snapshotView.title} nor the live cluster has a key ${JSON.stringify(word)}, or any key under it`,
     {
       advice:
         '`etcd-kloset ls` lists the keys. Add --prefix to match the start of keys.' +
-        (then.kubernetes.length === 0
+        (snapshotView.kubernetes.length === 0
           ? ''
           : ' Restore Kubernetes objects, such as deployment/web, with `etcd-kloset get --manifest`.'),
     },

@@ -40,7 +40,7 @@ export const diffOptions = {
   ...outputOptions,
 } as const;
 
-const what = '`latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory';
+const sideDescription = '`latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory';
 
 export const diff = defineCommand({
   name: 'diff',
@@ -51,7 +51,7 @@ select the state at etcd revision N.
 
 The exit code is 0 if nothing differs, 1 if something differs, and 2 on failure.`,
   arguments: [
-    { name: 'A', about: `the old state: ${what}`, completes: 'file' },
+    { name: 'A', about: `the old state: ${sideDescription}`, completes: 'file' },
     { name: 'B', about: 'the new state, in any of the same forms', completes: 'file' },
     {
       name: '[PREFIX]',

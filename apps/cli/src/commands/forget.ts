@@ -9,7 +9,7 @@ import { confirmation, flag, list, value, withFormerName } from '../options/opti
 import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const common = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
+const sharedOptions = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
 
 const defineKeepOption = (periods: string) =>
   value('N', `keep one snapshot (the newest) for each of the last N ${periods}`, parseKeepCount);
@@ -62,7 +62,7 @@ export const forgetOptions = {
   accept: flag('continue after a safety check has stopped `forget` and you have reviewed the cause', {
     commandLineOnly: true,
   }),
-  ...common,
+  ...sharedOptions,
 } as const;
 
 export const forget = defineCommand({
@@ -100,7 +100,7 @@ export const pruneOptions = {
   ...clusterOption,
   ...keepChangeLogOption,
   dryRun: flag('only show what would be deleted', { letter: 'n' }),
-  ...common,
+  ...sharedOptions,
 } as const;
 
 export const prune = defineCommand({
@@ -128,7 +128,7 @@ export const pinOptions = {
     futureTime,
   ),
   undo: confirmation('remove the pin, so that the retention rules apply again'),
-  ...common,
+  ...sharedOptions,
 } as const;
 
 export const pin = defineCommand({
@@ -149,7 +149,7 @@ export const pin = defineCommand({
   load: async () => (await import('../actions/pin.ts')).pin,
 });
 
-export const unpinOptions = { ...storeOption, ...clusterOption, ...common } as const;
+export const unpinOptions = { ...storeOption, ...clusterOption, ...sharedOptions } as const;
 
 export const unpin = defineCommand({
   name: 'unpin',

@@ -32,9 +32,9 @@ export const manifestOptions = {
       'WHAT',
       'let Kubernetes assign new `volumes` (claims start empty) or new `addresses` (services) when the manifests are applied',
       (text): Recreatable => {
-        const found = RECREATABLE.find((each) => each === text);
-        if (found === undefined) throw new Error(`is not one of: ${RECREATABLE.join(', ')}`);
-        return found;
+        const match = RECREATABLE.find((each) => each === text);
+        if (match === undefined) throw new Error(`is not one of: ${RECREATABLE.join(', ')}`);
+        return match;
       },
       { commas: true, completes: RECREATABLE, commandLineOnly: true },
     ),

@@ -80,9 +80,9 @@ export function fishCompletion(commands: readonly CompletedCommand[]): string {
 
 function fishCommandCompletions({ path, flags, subcommands, completes }: CompletedCommand): string[] {
   const siblings = subcommands.map(({ name }) => name).join(' ');
-  const seen = path.map((word) => `__fish_seen_subcommand_from ${word}`).join('; and ');
+  const subcommandCondition = path.map((word) => `__fish_seen_subcommand_from ${word}`).join('; and ');
   const none = siblings === '' ? '' : `not __fish_seen_subcommand_from ${siblings}`;
-  const condition = [seen, none].filter((part) => part !== '').join('; and ');
+  const condition = [subcommandCondition, none].filter((part) => part !== '').join('; and ');
   const start = `complete -c ${PROGRAM} -n ${fishQuote(condition === '' ? 'true' : condition)}`;
   const argument = fishValueCompletion(completes);
   return [

@@ -30,11 +30,11 @@ export interface SnapshotFilter {
  * @throws UsageError; KlosetStoreError `snapshot.none`, `snapshot.not-found`, `snapshot.ambiguous`
  */
 export function chooseSnapshots(
-  all: readonly ClusterSnapshots[],
-  wanted: SnapshotFilter,
+  allClusters: readonly ClusterSnapshots[],
+  filter: SnapshotFilter,
   where: string,
 ): ClusterSnapshots[] {
-  const { references, latest, since, until } = wanted;
+  const { references, latest, since, until } = filter;
   if (references.length > 0) {
     if (latest !== undefined || since !== undefined || until !== undefined) {
       throw new UsageError(
@@ -42,12 +42,12 @@ export function chooseSnapshots(
         'Give either ids or these options.',
       );
     }
-    return chooseByReference(all, references, where);
+    return chooseByReference(allClusters, references, where);
   }
   const isWanted = (id: string): boolean =>
     (since === undefined || idTimestamp(id) >= toIdTimestamp(since)) &&
     (until === undefined || idTimestamp(id) <= toIdTimestamp(until));
-  return all
+  return allClusters
     .map(({ cluster, snapshots }) => {
       const inTime = snapshots.filter(isWanted);
       return { cluster, snapshots: latest === undefined ? inTime : inTime.slice(-latest) };
@@ -56,50 +56,50 @@ export function chooseSnapshots(
 }
 
 function chooseByReference(
-  all: readonly ClusterSnapshots[],
+  allClusters: readonly ClusterSnapshots[],
   references: readonly string[],
   where: string,
 ): ClusterSnapshots[] {
-  const chosen = new Map<string, Set<string>>();
+  const idsByCluster = new Map<string, Set<string>>();
   for (const reference of references) {
     const { cluster, snapshot } =
-      reference === 'latest' ? findLatest(all, where) : findByIdPrefix(all, reference.toLowerCase(), where);
-    const ofCluster = chosen.get(cluster) ?? new Set();
-    chosen.set(cluster, ofCluster.add(snapshot));
+      reference === 'latest' ? findLatest(allClusters, where) : findByIdPrefix(allClusters, reference.toLowerCase(), where);
+    const ofCluster = idsByCluster.get(cluster) ?? new Set();
+    idsByCluster.set(cluster, ofCluster.add(snapshot));
   }
-  return [...chosen].map(([cluster, snapshots]) => ({ cluster, snapshots: [...snapshots].sort() }));
+  return [...idsByCluster].map(([cluster, snapshots]) => ({ cluster, snapshots: [...snapshots].sort() }));
 }
 
-interface Found {
+interface SnapshotMatch {
   readonly cluster: string;
   readonly snapshot: string;
 }
 
-function findLatest(all: readonly ClusterSnapshots[], where: string): Found {
-  const holders = all.filter(({ snapshots }) => snapshots.length > 0);
-  const [only, ...more] = holders;
-  if (only === undefined) {
+function findLatest(allClusters: readonly ClusterSnapshots[], where: string): SnapshotMatch {
+  const holders = allClusters.filter(({ snapshots }) => snapshots.length > 0);
+  const [onlyHolder, ...otherHolders] = holders;
+  if (onlyHolder === undefined) {
     throw new KlosetStoreError('snapshot.none', `there is no snapshot in ${where}`, {
       advice: '`etcd-kloset snapshots` lists the snapshots.',
     });
   }
-  if (more.length > 0) {
+  if (otherHolders.length > 0) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
       `${where} has snapshots of ${holders.length} clusters, so "latest" is ambiguous`,
       { advice: 'Name the cluster with --cluster, or give --latest 1 for the newest of each.' },
     );
   }
-  return { cluster: only.cluster, snapshot: only.snapshots.at(-1)! };
+  return { cluster: onlyHolder.cluster, snapshot: onlyHolder.snapshots.at(-1)! };
 }
 
-function findByIdPrefix(all: readonly ClusterSnapshots[], reference: string, where: string): Found {
-  const found = all.flatMap(({ cluster, snapshots }) =>
-    snapshots.filter((id) => id.startsWith(reference)).map((snapshot): Found => ({ cluster, snapshot })),
+function findByIdPrefix(allClusters: readonly ClusterSnapshots[], reference: string, where: string): SnapshotMatch {
+  const prefixMatches = allClusters.flatMap(({ cluster, snapshots }) =>
+    snapshots.filter((id) => id.startsWith(reference)).map((snapshot): SnapshotMatch => ({ cluster, snapshot })),
   );
-  const exact = found.filter(({ snapshot }) => snapshot === reference);
-  const matches = exact.length > 0 ? exact : found;
-  const [match, ...more] = matches;
+  const exactMatches = prefixMatches.filter(({ snapshot }) => snapshot === reference);
+  const matches = exactMatches.length > 0 ? exactMatches : prefixMatches;
+  const [match, ...otherMatches] = matches;
   if (match === undefined) {
     throw new KlosetStoreError(
       'snapshot.not-found',
@@ -107,7 +107,7 @@ function findByIdPrefix(all: readonly ClusterSnapshots[], reference: string, whe
       { advice: 'See `etcd-kloset snapshots` for the ids.' },
     );
   }
-  if (more.length > 0) {
+  if (otherMatches.length > 0) {
     const ids = matches.slice(0, 5).map(({ snapshot }) => snapshot);
     throw new KlosetStoreError(
       'snapshot.ambiguous',

@@ -38,21 +38,21 @@ export async function copyWithReencryption(
     const notYet = await work.makeReadable(await chunksToRead(work, rings, isThere));
     if (notYet !== undefined) return notYet;
   }
-  const isFollowed = await listClustersWithChangeLog(from);
-  let followed = 0;
+  const clustersWithChangeLog = await listClustersWithChangeLog(from);
+  let changeLogCount = 0;
   for (const { cluster, snapshots } of chosen) {
     const source = clusterById(from, rings.from, cluster);
     const { markers } = await listClusterObjects(source, signal);
     for (const [at, id] of snapshots.entries()) {
       signal.throwIfAborted();
-      const common = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
+      const sharedFields = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
       try {
         const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
-        const named = { ...common, clusterName: summary.cluster };
+        const fieldsWithName = { ...sharedFields, clusterName: summary.cluster };
         if (await isThere(summary.cluster, id)) {
-          outcomes.push({ ...named, state: 'present' });
+          outcomes.push({ ...fieldsWithName, state: 'present' });
         } else if (dryRun) {
-          outcomes.push({ ...named, state: 'missing' });
+          outcomes.push({ ...fieldsWithName, state: 'missing' });
         } else {
           report.note(`copying snapshot ${id} of ${summary.cluster} (${at + 1} of ${snapshots.length})`);
           await reencryptSnapshot({
@@ -64,26 +64,26 @@ export async function copyWithReencryption(
             progress: report.progress,
             warn: report.warn,
           });
-          outcomes.push({ ...named, state: 'copied' });
+          outcomes.push({ ...fieldsWithName, state: 'copied' });
         }
       } catch (error) {
         rethrowUnlessSnapshotError(error);
-        outcomes.push({ ...common, state: 'failed', error });
+        outcomes.push({ ...sharedFields, state: 'failed', error });
       }
     }
     const succeeded = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
     const name = succeeded.at(-1)?.clusterName;
-    if (name === undefined || isFollowed?.has(cluster) !== true) continue;
+    if (name === undefined || clustersWithChangeLog?.has(cluster) !== true) continue;
     const target = clusterByName(to, rings.to, name);
-    const { snapshots: all } = await listClusterObjects(target, signal);
-    const ids = [...all, ...succeeded.map(({ snapshot }) => snapshot)];
-    followed += (await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn }))
+    const { snapshots: targetIds } = await listClusterObjects(target, signal);
+    const ids = [...targetIds, ...succeeded.map(({ snapshot }) => snapshot)];
+    changeLogCount += (await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn }))
       .objects;
   }
   return {
     keys: 'different',
     snapshots: outcomes,
-    followed,
+    followed: changeLogCount,
     objects: undefined,
     bytes: undefined,
     keyFiles: NO_KEY_FILES,
@@ -99,7 +99,7 @@ async function chunksToRead(
   rings: CopyKeys,
   isThere: (clusterName: string, snapshot: string) => Promise<boolean>,
 ): Promise<ClusterChunks[]> {
-  const all: ClusterChunks[] = [];
+  const clusterChunks: ClusterChunks[] = [];
   for (const { cluster, snapshots } of chosen) {
     const chunks = new Map<string, number | undefined>();
     const source = clusterById(from, rings.from, cluster);
@@ -108,15 +108,15 @@ async function chunksToRead(
       try {
         const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
         if (await isThere(summary.cluster, id)) continue;
-        const wanted = chunksOfSnapshot({ summary, map }, { database: true, attachments: true });
-        for (const [digest, size] of wanted) chunks.set(digest, size);
+        const neededChunks = chunksOfSnapshot({ summary, map }, { database: true, attachments: true });
+        for (const [digest, size] of neededChunks) chunks.set(digest, size);
       } catch (error) {
         rethrowUnlessSnapshotError(error);
       }
     }
-    all.push({ cluster, chunks });
+    clusterChunks.push({ cluster, chunks });
   }
-  return all;
+  return clusterChunks;
 }
 
 /**
@@ -127,12 +127,12 @@ function createPresenceCheck(
   to: Store,
   ring: KeyRing,
 ): (clusterName: string, snapshot: string) => Promise<boolean> {
-  const listed = new Map<string, Promise<ReadonlySet<string>>>();
+  const listings = new Map<string, Promise<ReadonlySet<string>>>();
   const listSnapshotIds = async (name: string): Promise<ReadonlySet<string>> =>
     new Set((await listClusterObjects(clusterByName(to, ring, name))).snapshots);
   return async (clusterName, snapshot) => {
-    let snapshots = listed.get(clusterName);
-    if (snapshots === undefined) listed.set(clusterName, (snapshots = listSnapshotIds(clusterName)));
+    let snapshots = listings.get(clusterName);
+    if (snapshots === undefined) listings.set(clusterName, (snapshots = listSnapshotIds(clusterName)));
     return (await snapshots).has(snapshot);
   };
 }

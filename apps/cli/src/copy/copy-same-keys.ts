@@ -31,7 +31,7 @@ export interface CopyWork {
   readonly toAddress: string;
   readonly dryRun: boolean;
   /** Retrieves source chunks from cold storage. Returns an exit code if they are not readable yet. */
-  readonly makeReadable: (wanted: readonly ClusterChunks[]) => Promise<ExitCode | undefined>;
+  readonly makeReadable: (neededChunks: readonly ClusterChunks[]) => Promise<ExitCode | undefined>;
   readonly report: Report;
   readonly signal: AbortSignal;
 }
@@ -61,14 +61,14 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     bytes += size;
     report.progress({ stage: 'copy', objects, bytes, expected: Math.max(expected, bytes) });
   };
-  const followed = { objects: 0, bytes: 0, ignored: 0 };
+  const changeLogTotals = { objects: 0, bytes: 0, ignored: 0 };
   const copyChangeLogFor = async (plan: CopyPlan): Promise<void> => {
     const { cluster, listing, missing } = plan;
-    const which = { cluster, snapshots: [...listing.snapshots, ...missing] };
-    const carried = await copyChangeLog(from, to, which, { dryRun, signal, onCopied, warn: report.warn });
-    followed.objects += carried.objects;
-    followed.bytes += carried.bytes;
-    followed.ignored += carried.ignored ?? 0;
+    const selection = { cluster, snapshots: [...listing.snapshots, ...missing] };
+    const copiedChangeLog = await copyChangeLog(from, to, selection, { dryRun, signal, onCopied, warn: report.warn });
+    changeLogTotals.objects += copiedChangeLog.objects;
+    changeLogTotals.bytes += copiedChangeLog.bytes;
+    changeLogTotals.ignored += copiedChangeLog.ignored ?? 0;
   };
   for (const plan of plans) {
     const record = createOutcomeRecorder(work, plan.cluster, outcomes);
@@ -88,16 +88,16 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     record.failed(failed);
     await copyChangeLogFor(plan);
   }
-  const planned = {
-    objects: plans.reduce((sum, plan) => sum + plan.objects, followed.objects),
-    bytes: expected + followed.bytes,
+  const plannedTotals = {
+    objects: plans.reduce((sum, plan) => sum + plan.objects, changeLogTotals.objects),
+    bytes: expected + changeLogTotals.bytes,
   };
   return {
     keys: 'same',
     snapshots: outcomes,
-    followed: followed.objects,
-    followedIgnored: followed.ignored,
-    ...(dryRun ? planned : { objects, bytes }),
+    followed: changeLogTotals.objects,
+    followedIgnored: changeLogTotals.ignored,
+    ...(dryRun ? plannedTotals : { objects, bytes }),
     keyFiles,
   };
 }

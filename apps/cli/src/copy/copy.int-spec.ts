@@ -224,18 +224,18 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
   }
 
   it('copies the change log too, also when re-encrypting', async () => {
-    const followed = at('followed');
-    await done('init', followed, '--copy-keys-from', at('from'));
-    await done('copy', '--from', at('from'), '--to', followed, ids['prod']![0]!);
-    const storage = await openStorage(followed);
+    const changeLogStore = at('followed');
+    await done('init', changeLogStore, '--copy-keys-from', at('from'));
+    await done('copy', '--from', at('from'), '--to', changeLogStore, ids['prod']![0]!);
+    const storage = await openStorage(changeLogStore);
     const store = await openStore(storage);
     const { identities } = await readIdentityFile(at('me.key'));
     const ring = ownerRing(await openOwnerKeys(store, { identities, passphrases: [] }));
     const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
-    const stretch = { etcdCluster: 'cdf818194e3a8c32', after: 5, to: 5, times: [] };
-    await putSegment(clusterByName(store, ring, 'prod'), stretch, noRows, new Date());
+    const segment = { etcdCluster: 'cdf818194e3a8c32', after: 5, to: 5, times: [] };
+    await putSegment(clusterByName(store, ring, 'prod'), segment, noRows, new Date());
     await storage.close();
-    const copy = (to: string, ...words: string[]) => kloset('copy', '--from', followed, '--to', to, ...words);
+    const copy = (to: string, ...words: string[]) => kloset('copy', '--from', changeLogStore, '--to', to, ...words);
     const to = await newTarget();
     const dry = await copy(to, '--dry-run', '--json');
     const { stdout } = await copy(to, '--json');
@@ -246,9 +246,9 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
 
     const other = at('sealed-again');
     await done('init', other, '--generate-identity', at('again.key'));
-    const seal = (...words: string[]) =>
+    const copyReencrypted = (...words: string[]) =>
       copy(other, ...owner(), '--to-identity-file', at('again.key'), '--json', ...words);
-    const found = [await seal('--dry-run'), await seal(), await seal()];
+    const found = [await copyReencrypted('--dry-run'), await copyReencrypted(), await copyReencrypted()];
     expect(found.map((each) => (JSON.parse(each.stdout) as Copied).followed)).toEqual([1, 1, 0]);
     expect(readdirSync(path.join(other, 'followed'))).toHaveLength(1);
   });

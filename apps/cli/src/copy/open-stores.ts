@@ -31,8 +31,8 @@ export async function withSourceAndDestination<T>(
   { options, environment, report, signal }: Invocation<typeof copyOptions>,
   work: (from: Store, to: Store) => Promise<T>,
 ): Promise<T> {
-  const use = { report, signal, retryTimeoutMs: options.retryTimeout };
-  return withStorage(options.from, use, async (source) => {
+  const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout };
+  return withStorage(options.from, storageOptions, async (source) => {
     const folder = remoteCacheFolder(source.url, options, environment);
     const from = await openStore(source, {
       ...buildStoreOpeningOptions(source, { storeId: options.storeId, environment, report }),
@@ -41,7 +41,7 @@ export async function withSourceAndDestination<T>(
     });
     const second = { isOpen: false };
     try {
-      return await withStorage(options.to, use, async (target) => {
+      return await withStorage(options.to, storageOptions, async (target) => {
         if (await isSameLocation(source, target)) {
           throw new UsageError('--from and --to are the same store.', 'Give two different stores.');
         }
@@ -63,13 +63,13 @@ export async function withSourceAndDestination<T>(
 function withInitAdvice(error: unknown, { from, to }: { from: string; to: string }): unknown {
   if (!isKlosetError(error)) return error;
   const advice = `Create it first: ${shellCommand(['etcd-kloset', 'init', to, '--copy-keys-from', from])}`;
-  const more = { advice, context: error.context, cause: error };
+  const errorDetails = { advice, context: error.context, cause: error };
   const isNone = error.code === 'store.not-a-store' && error.context['object'] === undefined;
   if (error instanceof KlosetStoreError && isNone) {
-    return new KlosetStoreError(error.code, error.message, more);
+    return new KlosetStoreError(error.code, error.message, errorDetails);
   }
   if (isStorageError(error) && error.code === 'storage.missing') {
-    return new StorageError(error.code, error.message, more);
+    return new StorageError(error.code, error.message, errorDetails);
   }
   return error;
 }
@@ -95,9 +95,9 @@ export async function openCopyKeys(
   to: Store,
   { options, sourceOf, environment, report, signal }: Invocation<typeof copyOptions>,
 ): Promise<CopyKeys> {
-  const use: KeyContext = { given: options, sourceOf, environment, report, signal };
+  const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
   const toUse: KeyContext = {
-    ...use,
+    ...keyContext,
     given: {
       writerKeyFile: options.toWriterKeyFile,
       keeperKeyFile: undefined,
@@ -110,7 +110,7 @@ export async function openCopyKeys(
       option === 'keeperKeyFile' ? 'default' : sourceOf(TO_OPTION[option]),
   };
   const lacks = [
-    ...(chooseKey(use.given, use.sourceOf, 'decrypt') === 'owner'
+    ...(chooseKey(keyContext.given, keyContext.sourceOf, 'decrypt') === 'owner'
       ? []
       : [`the owner key of ${from.storage.url} (--key-file or --passphrase-file)`]),
     ...(chooseKey(toUse.given, toUse.sourceOf, 'backup') === undefined
@@ -123,24 +123,24 @@ export async function openCopyKeys(
       'Give the missing key, or create a destination with the same keys (etcd-kloset init NEW --copy-keys-from STORE), which needs no re-encryption.',
     );
   }
-  return { from: await openGivenKey(from, 'decrypt', use), to: await openGivenKey(to, 'backup', toUse) };
+  return { from: await openGivenKey(from, 'decrypt', keyContext), to: await openGivenKey(to, 'backup', toUse) };
 }
 
 /**
  * Detects that two URLs refer to the same store. Copying a store onto itself would succeed without creating a
  * second copy.
  */
-async function isSameLocation(one: Storage, other: Storage): Promise<boolean> {
-  if (one.url === other.url) return true;
-  if ([one, other].every(({ url }) => url.startsWith('file:'))) return isSameFolder(one.url, other.url);
-  const place = parseBucketLocation(one.url);
-  if (place !== parseBucketLocation(other.url) || !(await haveSameModificationTimes(one, other)))
+async function isSameLocation(first: Storage, second: Storage): Promise<boolean> {
+  if (first.url === second.url) return true;
+  if ([first, second].every(({ url }) => url.startsWith('file:'))) return isSameFolder(first.url, second.url);
+  const place = parseBucketLocation(first.url);
+  if (place !== parseBucketLocation(second.url) || !(await haveSameModificationTimes(first, second)))
     return false;
-  return place !== undefined || probeForSharedStorage(one, other);
+  return place !== undefined || probeForSharedStorage(first, second);
 }
 
-async function isSameFolder(one: string, other: string): Promise<boolean> {
-  const [a, b] = await Promise.all([one, other].map((url) => stat(fileURLToPath(url), { bigint: true })));
+async function isSameFolder(first: string, second: string): Promise<boolean> {
+  const [a, b] = await Promise.all([first, second].map((url) => stat(fileURLToPath(url), { bigint: true })));
   return a!.dev === b!.dev && a!.ino === b!.ino;
 }
 
@@ -161,36 +161,36 @@ function parseBucketLocation(url: string): string | undefined {
  * Compares modification times, in whole seconds as SFTP reports them. This tells most stores apart without
  * writing anything.
  */
-async function haveSameModificationTimes(one: Storage, other: Storage): Promise<boolean> {
+async function haveSameModificationTimes(first: Storage, second: Storage): Promise<boolean> {
   const names = [STORE_FILE];
   // A script may create two stores in the same second, so one more object is compared.
-  for await (const { name } of one.list(CLUSTERS_PREFIX)) {
+  for await (const { name } of first.list(CLUSTERS_PREFIX)) {
     names.push(name);
     break;
   }
   for (const name of names) {
-    const [here, there] = await Promise.all([one, other].map((storage) => modifiedAtSecond(storage, name)));
-    if (here === undefined || here !== there) return false;
+    const [firstTime, secondTime] = await Promise.all([first, second].map((storage) => modifiedAtSecond(storage, name)));
+    if (firstTime === undefined || firstTime !== secondTime) return false;
   }
   return true;
 }
 
 async function modifiedAtSecond(storage: Storage, name: string): Promise<number | undefined> {
-  const found = await storage.stat(name);
-  return found && Math.floor(found.modified.getTime() / 1000);
+  const stats = await storage.stat(name);
+  return stats && Math.floor(stats.modified.getTime() / 1000);
 }
 
 /**
  * Writes a probe object to one storage and looks for it in the other. Links, mounts, `~` and host aliases
  * mean that URLs cannot reveal this. If writing is not permitted, the stores are assumed to be different.
  */
-async function probeForSharedStorage(one: Storage, other: Storage): Promise<boolean> {
+async function probeForSharedStorage(first: Storage, second: Storage): Promise<boolean> {
   const name = `same-place-${randomBytes(8).toString('hex')}`;
-  if ((await ignoreObjectErrors(other.put(name, []))) === undefined) return false;
+  if ((await ignoreObjectErrors(second.put(name, []))) === undefined) return false;
   try {
-    return (await one.stat(name)) !== undefined;
+    return (await first.stat(name)) !== undefined;
   } finally {
-    await ignoreObjectErrors(other.delete(name));
+    await ignoreObjectErrors(second.delete(name));
   }
 }
 

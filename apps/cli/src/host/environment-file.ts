@@ -9,9 +9,9 @@ const ASSIGNMENT =
 export function parseEnvironmentFile(text: string): Variables {
   const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
   return Object.fromEntries(
-    Array.from(normalizeText(text).matchAll(ASSIGNMENT), ([, name, single = '', double = '', plain]) => [
+    Array.from(normalizeText(text).matchAll(ASSIGNMENT), ([, name, singleQuoted = '', double = '', unquoted]) => [
       name!,
-      single + double.replace(/\\(["\\`$\n])/g, unescape) + plain!.trimEnd().replace(/\\([^])/g, unescape),
+      singleQuoted + double.replace(/\\(["\\`$\n])/g, unescape) + unquoted!.trimEnd().replace(/\\([^])/g, unescape),
     ]),
   );
 }

@@ -43,8 +43,8 @@ export async function readHostVariables(environment: Environment): Promise<Varia
   if (text === undefined) return {};
   const variables: Record<string, string> = {};
   for (const [variable, name] of Object.entries(FILE_VARIABLES)) {
-    const found = await stat(path.join(folder, name)).catch(() => undefined);
-    if (found !== undefined && found.size > 0) variables[variable] = path.join(folder, name);
+    const stats = await stat(path.join(folder, name)).catch(() => undefined);
+    if (stats !== undefined && stats.size > 0) variables[variable] = path.join(folder, name);
   }
   return Object.fromEntries(
     Object.entries({ ...variables, ...parseEnvironmentFile(text) }).filter(([name]) => !environment[name]),

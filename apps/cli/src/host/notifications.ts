@@ -72,8 +72,8 @@ export async function reportUnitOutcome(
   const state = openLocalState(invocation, 'failure');
   const previous = failure && (await state.load())?.list;
   const list = listProblems(failure ?? { clusters: [], stores: [] }, { now: new Date(), previous });
-  const others = channels.filter(({ format }) => format !== 'heartbeat');
-  return notify(invocation, state, list, others);
+  const otherChannels = channels.filter(({ format }) => format !== 'heartbeat');
+  return notify(invocation, state, list, otherChannels);
 }
 
 function notify(
@@ -99,12 +99,12 @@ function notify(
 /** The local copy keeps a host from repeating itself while the store rejects writes. The higher revision applies. */
 async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Promise<NotifierStateStore> {
   const local = openLocalState(invocation, `cluster-${cluster.id}`);
-  const stored = toState(await readMonitoringRecord(cluster, 'notified'));
-  let storedRevision = stored?.revision ?? 0;
+  const storedState = toState(await readMonitoringRecord(cluster, 'notified'));
+  let storedRevision = storedState?.revision ?? 0;
   return {
     async load() {
       const copy = await local.load();
-      return copy !== undefined && copy.revision >= storedRevision ? copy : stored;
+      return copy !== undefined && copy.revision >= storedRevision ? copy : storedState;
     },
     async save(state) {
       await local.save(state);

@@ -74,48 +74,48 @@ interface Extra {
 
 export function value<T = string>(
   placeholder: string,
-  about: string,
+  description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
   extra: Extra = {},
 ): Option<T | undefined> {
-  return { ...buildCommonFields(about, extra), kind: 'value', placeholder, parse, fallback: undefined };
+  return { ...buildCommonFields(description, extra), kind: 'value', placeholder, parse, fallback: undefined };
 }
 
 export function choice<const T extends string>(
   placeholder: string,
-  about: string,
+  description: string,
   choices: readonly T[],
 ): Option<T | undefined> {
-  return value(placeholder, about, parseChoice(choices), { completes: choices });
+  return value(placeholder, description, parseChoice(choices), { completes: choices });
 }
 
 /** Returns a parser that accepts only the given words. */
 export function parseChoice<const T extends string>(choices: readonly T[]): (text: string) => T {
   return (text) => {
-    const found = choices.find((each) => each === text);
-    if (found === undefined) throw new Error(`is not one of: ${choices.join(', ')}`);
-    return found;
+    const match = choices.find((each) => each === text);
+    if (match === undefined) throw new Error(`is not one of: ${choices.join(', ')}`);
+    return match;
   };
 }
 
 /** An option that may be given several times. */
 export function list<T = string>(
   placeholder: string,
-  about: string,
+  description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
   { commas = false, ...extra }: Extra & { readonly commas?: boolean } = {},
 ): Option<readonly T[]> {
-  return { ...buildCommonFields(about, extra), kind: 'list', placeholder, parse, commas, fallback: [] };
+  return { ...buildCommonFields(description, extra), kind: 'list', placeholder, parse, commas, fallback: [] };
 }
 
 /** `--name`, `--no-name`, `--name=true` or `--name=false`. Undefined when it is not given at all. */
-export function flag(about: string, extra: Extra = {}): Option<boolean | undefined> {
-  return { ...buildCommonFields(about, extra), kind: 'flag', parse: parseBoolean, fallback: undefined };
+export function flag(description: string, extra: Extra = {}): Option<boolean | undefined> {
+  return { ...buildCommonFields(description, extra), kind: 'flag', parse: parseBoolean, fallback: undefined };
 }
 
 /** A flag that confirms a risky action. It is never read from the environment. */
-export function confirmation(about: string): Option<boolean | undefined> {
-  return flag(about, { commandLineOnly: true });
+export function confirmation(description: string): Option<boolean | undefined> {
+  return flag(description, { commandLineOnly: true });
 }
 
 export function required<T>(option: Option<T>): Option<Exclude<T, undefined>> {
@@ -154,11 +154,11 @@ export function variableName(name: string): string {
 }
 
 function buildCommonFields(
-  about: string,
+  description: string,
   { letter, completes = 'nothing', alsoEnv = [], commandLineOnly = false, hidden = false }: Extra,
 ) {
   return {
-    about,
+    about: description,
     letter,
     completes,
     alsoEnv,

@@ -28,54 +28,54 @@ export interface ResolvedOptions<O extends Options> {
  */
 export function resolveOptions<O extends Options>(
   options: O,
-  given: Pick<Command, 'getOptionValue'>,
+  parsedCommand: Pick<Command, 'getOptionValue'>,
   environment: Environment,
 ): ResolvedOptions<O> {
   const values: Record<string, unknown> = {};
   const sources = new Map<string, Source>();
   for (const [name, option] of Object.entries(options)) {
-    const typed = fromCommandLine(name, option, given.getOptionValue(name));
-    const found = typed ?? fromEnvironment(name, option, environment);
-    if (found === undefined && option.required) throw missingOptionError(name, option);
-    values[name] = found === undefined ? option.fallback : found.value;
-    sources.set(name, found?.source ?? 'default');
+    const commandLineValue = fromCommandLine(name, option, parsedCommand.getOptionValue(name));
+    const resolvedValue = commandLineValue ?? fromEnvironment(name, option, environment);
+    if (resolvedValue === undefined && option.required) throw missingOptionError(name, option);
+    values[name] = resolvedValue === undefined ? option.fallback : resolvedValue.value;
+    sources.set(name, resolvedValue?.source ?? 'default');
   }
   return { values: values as OptionValues<O>, sourceOf: (name) => sources.get(name) ?? 'default' };
 }
 
-type Found = { readonly value: unknown; readonly source: Source } | undefined;
+type SourcedValue = { readonly value: unknown; readonly source: Source } | undefined;
 
-function fromCommandLine(name: string, option: Option<unknown>, raw: unknown): Found {
+function fromCommandLine(name: string, option: Option<unknown>, raw: unknown): SourcedValue {
   if (raw === undefined) return undefined;
   const source = 'command line';
   if (option.kind === 'flag') return { value: raw as boolean, source };
-  const read = (text: string): unknown => parseOptionValue(option, text, flagName(name));
-  if (option.kind === 'value') return { value: read(raw as string), source };
+  const parseValue = (text: string): unknown => parseOptionValue(option, text, flagName(name));
+  if (option.kind === 'value') return { value: parseValue(raw as string), source };
   const texts = raw as readonly string[];
   return {
-    value: (option.commas ? texts.flatMap((text) => splitListValue(text, option)) : texts).map(read),
+    value: (option.commas ? texts.flatMap((text) => splitListValue(text, option)) : texts).map(parseValue),
     source,
   };
 }
 
-function fromEnvironment(name: string, option: Option<unknown>, environment: Environment): Found {
+function fromEnvironment(name: string, option: Option<unknown>, environment: Environment): SourcedValue {
   for (const variable of variableNames(name, option)) {
     const text = withoutLineEnding(environment[variable] ?? '');
     if (text === '') continue;
-    const read = (each: string): unknown => parseOptionValue(option, each, variable);
-    const value = option.kind === 'list' ? splitListValue(text, option).map(read) : read(text);
+    const parseValue = (each: string): unknown => parseOptionValue(option, each, variable);
+    const value = option.kind === 'list' ? splitListValue(text, option).map(parseValue) : parseValue(text);
     return { value, source: 'environment' };
   }
   return undefined;
 }
 
-function parseOptionValue(option: Option<unknown>, text: string, what: string): unknown {
+function parseOptionValue(option: Option<unknown>, text: string, sourceName: string): unknown {
   try {
     return option.parse(text);
   } catch (error) {
     // A password or key may have been given to the wrong option, so only short plain values are echoed.
-    const shown = /^[\w.:/=+-]{1,60}$/.test(text) ? ` ${text}` : '';
-    throw new UsageError(`${what}${shown} ${(error as Error).message}`);
+    const shownValue = /^[\w.:/=+-]{1,60}$/.test(text) ? ` ${text}` : '';
+    throw new UsageError(`${sourceName}${shownValue} ${(error as Error).message}`);
   }
 }
 

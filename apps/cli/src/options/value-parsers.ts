@@ -27,9 +27,9 @@ export function parseWholeNumber(text: string): number {
 }
 
 export function parsePositiveNumber(text: string): number {
-  const found = parseWholeNumber(text);
-  if (found === 0) throw new Error('is not a number greater than zero');
-  return found;
+  const number = parseWholeNumber(text);
+  if (number === 0) throw new Error('is not a number greater than zero');
+  return number;
 }
 
 /** Parses an etcd revision. It accepts the thousands separators with which revisions are printed. */

@@ -9,7 +9,7 @@ import { createSafeWriter } from './escaping-writer.ts';
 const HOSTILE = 'x\u001b[2J\u009b31m\u007f\u202e\u2066\u{e0041}y';
 const ESCAPED = 'x\\u001b[2J\\u009b31m\\u007f\\u202e\\u2066\\udb40\\udc41y';
 
-async function said(...words: string[]): Promise<string> {
+async function captureOutput(...words: string[]): Promise<string> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   await runCommandLine(words, { stdout, stderr, environment: {}, signal: new AbortController().signal });
   return String(stdout.read() ?? '') + String(stderr.read() ?? '');
@@ -17,12 +17,12 @@ async function said(...words: string[]): Promise<string> {
 
 describe('the output of the program', () => {
   it('escapes terminal control characters, in errors too', async () => {
-    expect(await said(HOSTILE)).toContain(`unknown command '${ESCAPED}'`);
-    expect(await said('completion', 'bash')).toMatch(/^# .*\n/);
+    expect(await captureOutput(HOSTILE)).toContain(`unknown command '${ESCAPED}'`);
+    expect(await captureOutput('completion', 'bash')).toMatch(/^# .*\n/);
   });
 
   it('preserves the original text in JSON', async () => {
-    const text = await said(HOSTILE, '--json');
+    const text = await captureOutput(HOSTILE, '--json');
     expect(text).toContain(ESCAPED);
     expect((JSON.parse(text) as { error: { message: string } }).error.message).toContain(HOSTILE);
   });

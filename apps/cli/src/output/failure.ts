@@ -53,9 +53,9 @@ export function errorDocument(error: unknown): {
 } {
   if (error instanceof Interrupted) return { code: 'interrupted', message: error.message, advice: null };
   const advice = isKlosetError(error) ? (error.advice ?? null) : null;
-  const described = describeError(error);
+  const description = describeError(error);
   const message =
-    advice !== null && described.endsWith(`\n${advice}`) ? described.slice(0, -advice.length - 1) : described;
+    advice !== null && description.endsWith(`\n${advice}`) ? description.slice(0, -advice.length - 1) : description;
   if (isKlosetError(error)) return { code: error.code, message, advice };
   return { code: isSystemError(error) ? 'system' : 'internal', message, advice };
 }

@@ -27,11 +27,11 @@ export function createLineDisplay(
   let shownAt = 0;
   let rate = new TransferRate();
   let isAnyShown = false;
-  let unshown: string | undefined;
+  let pendingLine: string | undefined;
   const endStage = (): void => {
-    if (isAnyShown && unshown !== undefined) write(unshown);
+    if (isAnyShown && pendingLine !== undefined) write(pendingLine);
     isAnyShown = false;
-    unshown = undefined;
+    pendingLine = undefined;
   };
   return {
     show(progress) {
@@ -43,12 +43,12 @@ export function createLineDisplay(
         shownAt = at;
       }
       const { text } = describeProgress(progress, rate.addSample(at, progress.bytes));
-      unshown = text;
+      pendingLine = text;
       if (at - shownAt < EVERY_MS) return;
       shownAt = at;
       write(text);
       isAnyShown = true;
-      unshown = undefined;
+      pendingLine = undefined;
     },
     clear: () => undefined,
     end: endStage,
@@ -84,10 +84,10 @@ export async function createBarDisplay(
       const perSecond = rate.addSample(at, now.bytes);
       if (!isNew && at - shownAt < REFRESH_MS) return;
       shownAt = at;
-      const shown = describeProgress(now, perSecond);
-      const { done, total } = shown;
-      const most = total === undefined || total === 0 ? 1 : total;
-      const value = total === undefined ? 0 : total === 0 ? 1 : Math.min(done, most);
+      const progressText = describeProgress(now, perSecond);
+      const { done, total } = progressText;
+      const denominator = total === undefined || total === 0 ? 1 : total;
+      const value = total === undefined ? 0 : total === 0 ? 1 : Math.min(done, denominator);
       if (bar === undefined) {
         bar = new progress.SingleBar({
           stream: terminal,
@@ -100,10 +100,10 @@ export async function createBarDisplay(
           fps: 10,
           gracefulExit: false,
         });
-        bar.start(most, value, { shown });
+        bar.start(denominator, value, { shown: progressText });
       } else {
-        bar.setTotal(most);
-        bar.update(value, { shown });
+        bar.setTotal(denominator);
+        bar.update(value, { shown: progressText });
       }
     },
   };
@@ -129,11 +129,11 @@ export function describeProgress(progress: Progress, perSecond: number | undefin
     }
     case 'store': {
       const { newRows, knownRows, rowsToStore, rows, bytes } = progress;
-      const found = `${plural(newRows, 'row')} new, ${formatCount(knownRows)} unchanged`;
-      const stored = `stored ${formatCount(rows)} of ${formatCount(rowsToStore)}`;
+      const rowCounts = `${plural(newRows, 'row')} new, ${formatCount(knownRows)} unchanged`;
+      const storedText = `stored ${formatCount(rows)} of ${formatCount(rowsToStore)}`;
       return {
-        text: `${found}: ${stored}, ${formatBytes(bytes)}${rate}`,
-        short: `${stored} rows, ${formatBytes(bytes)}`,
+        text: `${rowCounts}: ${storedText}, ${formatBytes(bytes)}${rate}`,
+        short: `${storedText} rows, ${formatBytes(bytes)}`,
         done: rows,
         total: rowsToStore,
       };
@@ -149,19 +149,19 @@ export function describeProgress(progress: Progress, perSecond: number | undefin
     }
     case 'copy': {
       const { objects, bytes, expected } = progress;
-      const carried = `copied ${plural(objects, 'object')}, ${formatAmount(bytes, expected)}`;
-      return byteProgress(carried, rate, bytes, expected);
+      const copiedText = `copied ${plural(objects, 'object')}, ${formatAmount(bytes, expected)}`;
+      return byteProgress(copiedText, rate, bytes, expected);
     }
     case 'check': {
       const { objects, bytes, expected } = progress;
-      const read = `reading ${plural(objects, 'object')}, ${formatAmount(bytes, expected)}`;
-      return byteProgress(read, rate, bytes, expected);
+      const readingText = `reading ${plural(objects, 'object')}, ${formatAmount(bytes, expected)}`;
+      return byteProgress(readingText, rate, bytes, expected);
     }
   }
 }
 
-function byteProgress(short: string, rate: string, done: number, total: number | undefined): ProgressText {
-  return { text: short + rate, short, done, total };
+function byteProgress(shortText: string, rate: string, doneBytes: number, total: number | undefined): ProgressText {
+  return { text: shortText + rate, short: shortText, done: doneBytes, total };
 }
 
 const LONGEST_BAR = 24;
@@ -174,15 +174,15 @@ const SHORTEST_BAR = 6;
  * @param columns the terminal's width; the last column stays empty, because some terminals wrap there
  */
 export function formatProgressBar({ text, short, done, total }: ProgressText, columns: number): string {
-  const room = columns - 1;
+  const width = columns - 1;
   const share = total === undefined ? undefined : total === 0 ? 1 : Math.min(1, done / total);
   const percentage = share === undefined ? '' : `${Math.floor(share * 100)}% `;
-  const shown = [text, short].find((each) => percentage.length + each.length <= room);
-  if (shown === undefined) return short.slice(0, Math.max(0, room));
-  const bar = Math.min(LONGEST_BAR, room - percentage.length - shown.length - '[] '.length);
-  if (share === undefined || bar < SHORTEST_BAR) return percentage + shown;
-  const full = Math.round(share * bar);
-  return `[${'#'.repeat(full)}${'-'.repeat(bar - full)}] ${percentage}${shown}`;
+  const shownText = [text, short].find((each) => percentage.length + each.length <= width);
+  if (shownText === undefined) return short.slice(0, Math.max(0, width));
+  const bar = Math.min(LONGEST_BAR, width - percentage.length - shownText.length - '[] '.length);
+  if (share === undefined || bar < SHORTEST_BAR) return percentage + shownText;
+  const filledCells = Math.round(share * bar);
+  return `[${'#'.repeat(filledCells)}${'-'.repeat(bar - filledCells)}] ${percentage}${shownText}`;
 }
 
 function formatAmount(bytes: number, expected: number | undefined): string {

@@ -72,7 +72,7 @@ export function hashFields({
 }: SnapshotSummary): [string, string | undefined][] {
   const equal = hashKV.filter((answer) => answer.equal).length;
   const voters = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
-  const silent = voters - hashKV.length;
+  const silentCount = voters - hashKV.length;
   return [
     ['status hash', encoding === 'rows' ? formatHash(statusHash) : undefined],
     [
@@ -80,7 +80,7 @@ export function hashFields({
       // Behind a grpc-proxy the number of voters is unknown.
       hashKV.length === 0 || etcd.members.length === 0
         ? undefined
-        : `${equal} of ${plural(voters, 'voter')} ${equal === 1 ? 'has' : 'have'} the same HashKV${silent === 0 ? '' : `; ${silent} did not answer`}`,
+        : `${equal} of ${plural(voters, 'voter')} ${equal === 1 ? 'has' : 'have'} the same HashKV${silentCount === 0 ? '' : `; ${silentCount} did not answer`}`,
     ],
   ];
 }

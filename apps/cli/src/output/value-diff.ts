@@ -45,14 +45,14 @@ export function diffValueLines(
   after: ReadValue | undefined,
   options: ValueTextOptions = {},
 ): readonly string[] {
-  const [old, now] = formatBothValues(before, after, options);
-  if (old === now) return [];
-  if (old === undefined || now === undefined) {
-    const sign = old === undefined ? '+' : '-';
-    return splitLines(old ?? now ?? '').map((line) => `${sign}${truncateAround(line, 0)}`);
+  const [oldText, now] = formatBothValues(before, after, options);
+  if (oldText === now) return [];
+  if (oldText === undefined || now === undefined) {
+    const sign = oldText === undefined ? '+' : '-';
+    return splitLines(oldText ?? now ?? '').map((line) => `${sign}${truncateAround(line, 0)}`);
   }
-  const patch = structuredPatch('', '', old, now, '', '', { context: 3, timeout: DIFF_TIMEOUT_MS });
-  if (patch === undefined) return [...prefixLines('-', old), ...prefixLines('+', now)];
+  const patch = structuredPatch('', '', oldText, now, '', '', { context: 3, timeout: DIFF_TIMEOUT_MS });
+  if (patch === undefined) return [...prefixLines('-', oldText), ...prefixLines('+', now)];
   const isYaml = after?.content.is === 'object';
   return patch.hunks.flatMap(({ lines, newStart }) => {
     const first = newStart - 1 + lines.findIndex((line) => !line.startsWith(' '));
@@ -107,9 +107,9 @@ function formatObject(
   { object: { object, unknownFields } }: Extract<Content, { is: 'object' }>,
   { withNoise, showSecrets }: ValueTextOptions,
 ): string {
-  const shown = withNoise === true ? object : withoutNoise(object);
+  const shownObject = withNoise === true ? object : withoutNoise(object);
   const unknown = unknownFields.map((field) => `# unknown field: ${field}\n`).join('');
-  return toYaml(showSecrets === true ? shown : maskSecrets(shown)) + unknown;
+  return toYaml(showSecrets === true ? shownObject : maskSecrets(shownObject)) + unknown;
 }
 
 /** Indents JSON, because a diff of single-line JSON is unreadable. Returns undefined for other text. */
@@ -162,10 +162,10 @@ function truncateLongLines(lines: readonly string[]): string[] {
     else added = removed.length = 0;
   }
   const changeIn = new Map<string, number>();
-  for (const [at, other] of counterparts) {
-    const from = firstDifference(lines[at]!, other);
+  for (const [at, otherLine] of counterparts) {
+    const from = firstDifference(lines[at]!, otherLine);
     changeIn.set(lines[at]!, from);
-    changeIn.set(other, from);
+    changeIn.set(otherLine, from);
   }
   return lines.map((line) => line.slice(0, 1) + truncateAround(line.slice(1), changeIn.get(line) ?? 0));
 }

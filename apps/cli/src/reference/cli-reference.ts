@@ -40,8 +40,8 @@ non-zero exit code. If \`status\` cannot read the store, it prints both the erro
 /** Returns docs/reference/cli.md, before Prettier formats it. */
 export function renderCliReference(outputs: JsonOutputs): string {
   const shared = findSharedOptions();
-  const listed = new Set(Object.values(helpSections).flat());
-  const sections = { ...helpSections, 'Other commands': shownCommands.filter((each) => !listed.has(each)) };
+  const listedCommands = new Set(Object.values(helpSections).flat());
+  const sections = { ...helpSections, 'Other commands': shownCommands.filter((each) => !listedCommands.has(each)) };
   const thaw = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
   return [
     INTRODUCTION,
@@ -74,8 +74,8 @@ function findSharedOptions(): ReadonlyMap<string, Option<unknown>> {
     .flatMap(({ options }) => Object.entries(options))
     .filter(([, { group, hidden }]) => group !== undefined && !hidden);
   return new Map(
-    Array.from(Map.groupBy(grouped, ([key]) => key).values(), (uses) => {
-      const variants = [...Map.groupBy(uses, ([, option]) => describeOption(option)).values()];
+    Array.from(Map.groupBy(grouped, ([key]) => key).values(), (usages) => {
+      const variants = [...Map.groupBy(usages, ([, option]) => describeOption(option)).values()];
       return variants.toSorted((a, b) => b.length - a.length)[0]![0]!;
     }),
   );
@@ -86,16 +86,16 @@ function renderCommand(
   shared: ReadonlyMap<string, Option<unknown>>,
   outputs: readonly JsonOutput[],
 ): string[] {
-  const visible = sortByGroup(command.options).filter(([, { hidden }]) => !hidden);
+  const visibleOptions = sortByGroup(command.options).filter(([, { hidden }]) => !hidden);
   const isShared = ([key, option]: NamedOption): boolean =>
     shared.has(key) && describeOption(shared.get(key)!) === describeOption(option);
-  const own = visible.filter((each) => !isShared(each));
+  const ownOptions = visibleOptions.filter((each) => !isShared(each));
   const groups = Array.from(
-    Map.groupBy(visible.filter(isShared), ([, { group }]) => group),
+    Map.groupBy(visibleOptions.filter(isShared), ([, { group }]) => group),
     ([group, options]) => {
       const isWhole = options.length === [...shared.values()].filter((each) => each.group === group).length;
-      const some = isWhole ? '' : ` (${options.map(([key]) => inlineCode(flagName(key))).join(', ')})`;
-      return `${headingLink(group!, groupHeading(group))}${some}`;
+      const optionsSuffix = isWhole ? '' : ` (${options.map(([key]) => inlineCode(flagName(key))).join(', ')})`;
+      return `${headingLink(group!, groupHeading(group))}${optionsSuffix}`;
     },
   );
   return [
@@ -109,7 +109,7 @@ function renderCommand(
             .map(({ name, about }) => `- ${inlineCode(name)}: ${escapeMarkdown(about)}`)
             .join('\n'),
         ]),
-    ...(own.length === 0 ? [] : [optionTable(own)]),
+    ...(ownOptions.length === 0 ? [] : [optionTable(ownOptions)]),
     ...(groups.length === 0 ? [] : [`Shared options: ${groups.join(', ')}.`]),
     codeBlock('sh', formatExamples(command, '')),
     ...('json' in command.options ? [renderOutputs(command.name, outputs)] : []),
@@ -149,7 +149,7 @@ function renderFormerNames(): string[] {
   const commands = allCommands.flatMap(({ name, replacedBy }) =>
     replacedBy === undefined ? [] : [[inlineCode(name), inlineCode(replacedBy)]],
   );
-  const uses = shownCommands.flatMap(({ name, options }) =>
+  const usages = shownCommands.flatMap(({ name, options }) =>
     Object.entries(options).flatMap(([key, { aliases, hidden }]) => [
       ...aliases.map((alias) => ({ command: name, former: alias, current: key })),
       // The hidden options are those for one type of key.
@@ -159,11 +159,11 @@ function renderFormerNames(): string[] {
     ]),
   );
   const options = Array.from(
-    Map.groupBy(uses, ({ former, current }) => `${former} ${current}`).values(),
-    (same) => [
-      inlineCode(flagName(same[0]!.former)) +
-        (same.length > 2 ? '' : ` (${same.map(({ command }) => command).join(', ')})`),
-      inlineCode(flagName(same[0]!.current)),
+    Map.groupBy(usages, ({ former, current }) => `${former} ${current}`).values(),
+    (sameUsages) => [
+      inlineCode(flagName(sameUsages[0]!.former)) +
+        (sameUsages.length > 2 ? '' : ` (${sameUsages.map(({ command }) => command).join(', ')})`),
+      inlineCode(flagName(sameUsages[0]!.current)),
     ],
   );
   return [

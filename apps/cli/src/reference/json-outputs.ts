@@ -62,10 +62,10 @@ function createTypeScriptProgram(root: string, entry: string): ts.Program {
   return ts.createProgram([entry], options, host);
 }
 
-function listDescendants(node: ts.Node, found: ts.Node[] = []): ts.Node[] {
-  found.push(node);
-  node.forEachChild((child) => void listDescendants(child, found));
-  return found;
+function listDescendants(node: ts.Node, descendants: ts.Node[] = []): ts.Node[] {
+  descendants.push(node);
+  node.forEachChild((child) => void listDescendants(child, descendants));
+  return descendants;
 }
 
 function findProperty({ properties }: ts.ObjectLiteralExpression, name: string): ts.Expression | undefined {
@@ -117,7 +117,7 @@ function isPropertyName(node: ts.Identifier): boolean {
 
 function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): JsonOutput[] {
   const outputs: JsonOutput[] = [];
-  const streamed = emptyShape();
+  const streamedShape = emptyShape();
   const thawFields = emptyShape();
   const planFields: JsonShape = { ...emptyShape(), fields: new Map() };
   const tagged: (readonly [at: string, node: ts.Node])[] = [];
@@ -148,7 +148,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
       if (document === undefined) continue;
       if (findProperty(node, 'subject') !== undefined) add(thawFields, document);
       else if (findProperty(node, 'text') !== undefined)
-        add(findShapeAtPath(streamed, '[]'), document, returnType(document));
+        add(findShapeAtPath(streamedShape, '[]'), document, returnType(document));
     } else if (ts.isFunctionDeclaration(node)) {
       const at = /@json (\S+)/.exec(leadingComments(node))?.[1];
       if (at !== undefined) tagged.push([at, node]);
@@ -156,7 +156,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
   }
   // A document is added before its parts.
   for (const [at, node] of tagged.sort(([a], [b]) => a.length - b.length))
-    add(findShapeAtPath(streamed, at), node, returnType(node));
+    add(findShapeAtPath(streamedShape, at), node, returnType(node));
   for (const [marker, extra] of [
     ['thaw', thawFields],
     ['plan', planFields],
@@ -164,8 +164,8 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
     const fields = outputs.find(({ shape }) => shape.fields?.has(marker))?.shape.fields;
     for (const [name, field] of extra.fields ?? []) fields?.set(name, field);
   }
-  if ((streamed.fields ?? streamed.items) !== undefined)
-    outputs.unshift({ when: undefined, shape: streamed });
+  if ((streamedShape.fields ?? streamedShape.items) !== undefined)
+    outputs.unshift({ when: undefined, shape: streamedShape });
   return outputs.toSorted((a, b) => Number(isThawOutput(a)) - Number(isThawOutput(b)));
 }
 

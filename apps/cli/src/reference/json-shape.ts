@@ -57,7 +57,7 @@ function describeScalar(type: ts.Type, checker: ts.TypeChecker): string | undefi
 function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
   const isFirst = shape.fields === undefined;
   const fields = (shape.fields ??= new Map<string, JsonField>());
-  const present = new Set<string>();
+  const presentNames = new Set<string>();
   for (const property of checker.getPropertiesOfType(type)) {
     const value = checker.getTypeOfSymbol(property);
     // JSON.stringify omits undefined values.
@@ -68,10 +68,10 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
     if (undefinedCount === members.length) continue;
     const field = fields.get(property.name) ?? { shape: emptyShape(), isOptional: !isFirst };
     fields.set(property.name, field);
-    if (undefinedCount === 0) present.add(property.name);
+    if (undefinedCount === 0) presentNames.add(property.name);
     mergeTypeIntoShape(field.shape, value, checker);
   }
-  for (const [name, field] of fields) field.isOptional ||= !present.has(name);
+  for (const [name, field] of fields) field.isOptional ||= !presentNames.has(name);
 }
 
 /** Lists the path of every field, such as `.rows.total` or `.clusters[].cluster`. */

@@ -66,10 +66,10 @@ async function checkMembers(session: Session, hosts: readonly Host[]): Promise<S
       return undefined;
     }),
   );
-  const others = listOtherMembers(members);
-  if (failures.length > 0 || others.length === 0) return failures;
+  const otherMembers = listOtherMembers(members);
+  if (failures.length > 0 || otherMembers.length === 0) return failures;
   return [
-    { name: 'hosts', status: 'warning', detail: `members that were not checked: ${formatNameList(others)}` },
+    { name: 'hosts', status: 'warning', detail: `members that were not checked: ${formatNameList(otherMembers)}` },
   ];
 }
 

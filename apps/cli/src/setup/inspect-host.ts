@@ -107,9 +107,9 @@ export async function inspectMember(
   });
   try {
     const members = (await client.members()).filter(({ name }) => name !== '');
-    const own = members.find((each) => isSameMember(each, member));
+    const ownMember = members.find((each) => isSameMember(each, member));
     return {
-      name: own?.name ?? member.name,
+      name: ownMember?.name ?? member.name,
       kind: member.kind,
       clusterId: client.clusterId,
       memberNames: members.map(({ name }) => name).sort(),

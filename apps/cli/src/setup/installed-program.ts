@@ -38,10 +38,10 @@ export async function inspectProgram({ files }: HostContext): Promise<ProgramSta
   if (findProgramPath() !== PROGRAM) return 'current';
   if (!(await existsOnHost(files, PROGRAM))) return 'missing';
   for (const [name, source] of await listOwnProgramFiles()) {
-    const [own, installed] = await Promise.all(
+    const [ownIdentity, installed] = await Promise.all(
       [source, path.join(files.root, FOLDER, 'lib', name)].map((file) => identifyFile(file).catch(() => '')),
     );
-    if (own !== installed) return 'different';
+    if (ownIdentity !== installed) return 'different';
   }
   return 'current';
 }
@@ -74,12 +74,12 @@ async function copyProgram(folder: string): Promise<void> {
   }
   // The target of a link is not ours to change.
   if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
-  const [lib, draft, old] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [
+  const [lib, draft, oldLib] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [
     string,
     string,
     string,
   ];
-  for (const leftover of [draft, old]) await rm(leftover, { recursive: true, force: true });
+  for (const leftover of [draft, oldLib]) await rm(leftover, { recursive: true, force: true });
   await mkdir(draft, { recursive: true });
   await writeFile(path.join(draft, 'package.json'), '{ "type": "module" }\n');
   for (const [name, source] of await listOwnProgramFiles())
@@ -90,12 +90,12 @@ async function copyProgram(folder: string): Promise<void> {
       path.join(entry.parentPath, entry.name),
       entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644,
     );
-  if ((await lstat(lib).catch(() => undefined)) !== undefined) await rename(lib, old);
+  if ((await lstat(lib).catch(() => undefined)) !== undefined) await rename(lib, oldLib);
   await rename(draft, lib);
   const launcher = path.join(folder, path.basename(PROGRAM));
   await writeFile(launcher, LAUNCHER);
   for (const each of [folder, lib, launcher]) await chmod(each, 0o755);
-  await rm(old, { recursive: true, force: true });
+  await rm(oldLib, { recursive: true, force: true });
 }
 
 /** An archive that the administrator has unpacked stays. */

@@ -81,8 +81,8 @@ export function withOwnerStore<Result>(
   work: (store: Store, bundle: MasterBundle) => Promise<Result>,
 ): Promise<Result> {
   const { options, report, signal } = session;
-  const use = { report, signal, create: bundle === undefined, retryTimeoutMs: options.retryTimeout };
-  return withStorage(address, use, async (storage) => {
+  const storageOptions = { report, signal, create: bundle === undefined, retryTimeoutMs: options.retryTimeout };
+  return withStorage(address, storageOptions, async (storage) => {
     if (bundle !== undefined) return work(await openWithOptions(session, storage), bundle);
     await prepareEmptyLocation(storage, report);
     const created = await createStoreForOwners(storage, newOwners, session);
@@ -115,8 +115,8 @@ async function openStoreIfAny(session: Session, storage: Storage): Promise<Store
 }
 
 async function openOwnerKey(session: Session, store: Store): Promise<MasterBundle> {
-  const given = listOwnerKeyFiles(session);
-  const isDefault = given.identityFile !== session.options.identityFile;
+  const ownerKeyFiles = listOwnerKeyFiles(session);
+  const isDefault = ownerKeyFiles.identityFile !== session.options.identityFile;
   if (isDefault && !existsSync(DEFAULT_KEY_FILE)) {
     throw new UsageError(
       `${store.storage.url} is a store already, and its owner key is not in ${path.resolve(DEFAULT_KEY_FILE)}.`,
@@ -124,7 +124,7 @@ async function openOwnerKey(session: Session, store: Store): Promise<MasterBundl
     );
   }
   const sourceOf = isDefault ? () => 'command line' as const : session.sourceOf;
-  const bundle = await openOwnerBundle(store, { ...session, given, sourceOf });
+  const bundle = await openOwnerBundle(store, { ...session, given: ownerKeyFiles, sourceOf });
   await requireNewestEpoch(store, bundle);
   return bundle;
 }

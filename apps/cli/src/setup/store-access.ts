@@ -58,8 +58,8 @@ export async function planStoreAccess(
     const store = variables['ETCD_KLOSET_STORE'];
     return store !== undefined && detectStorageKind(store) === kind;
   });
-  const own = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
-  const given = options.store === undefined ? undefined : await copyAddressFiles(own.address);
+  const access = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
+  const copiedFiles = options.store === undefined ? undefined : await copyAddressFiles(access.address);
   const credentials =
     options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
   if (credentials) credentials.warnings.forEach(report.warn);
@@ -68,16 +68,16 @@ export async function planStoreAccess(
     const model = configured.includes(host) ? host : configured[0];
     const pickFromModel = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
       pickEntries(model?.[part] ?? {}, pattern);
-    const place = given ?? {
+    const place = copiedFiles ?? {
       address: model!.variables['ETCD_KLOSET_STORE']!,
       files: pickFromModel('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
     };
     const hostAddress = withLock(place.address, findParameter(address, 'lock'));
     if (kind !== 's3') {
       const ownVariables =
-        given !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
+        copiedFiles !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
       const variables = { ...pickFromModel('variables', AZURE_VARIABLE), ...ownVariables };
-      return { address: hostAddress, files: place.files, variables, origin: given ? 'this machine' : 'kept' };
+      return { address: hostAddress, files: place.files, variables, origin: copiedFiles ? 'this machine' : 'kept' };
     }
     const withCredentials = (text: string): Pick<StoreAccess, 'address' | 'files'> => ({
       address: hostAddress,
@@ -93,9 +93,9 @@ export async function planStoreAccess(
       const text = model.files[CONFIG_FILES.s3Credentials] ?? '';
       return { ...withCredentials(text), variables: pickFromModel('variables', /^AWS_/), origin: 'kept' };
     }
-    requireLastingCredentials(own.credentials !== undefined);
+    requireLastingCredentials(access.credentials !== undefined);
     return {
-      ...withCredentials(formatCredentialsFile(own.credentials!)),
+      ...withCredentials(formatCredentialsFile(access.credentials!)),
       variables: {},
       origin: 'this machine',
     };

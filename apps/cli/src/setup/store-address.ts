@@ -22,8 +22,8 @@ export function withParameters(address: string, parameters: readonly AddressPara
 
 /** Sets the terms of Object Lock, or removes them. */
 export function withLock(address: string, terms: string | undefined): string {
-  const others = listParameters(address).filter(([name]) => name !== 'lock');
-  return withParameters(address, terms === undefined ? others : [...others, ['lock', terms]]);
+  const otherParameters = listParameters(address).filter(([name]) => name !== 'lock');
+  return withParameters(address, terms === undefined ? otherParameters : [...otherParameters, ['lock', terms]]);
 }
 
 /** The last part of the path, or else the bucket: `prod` for s3://etcd-backups/prod. */

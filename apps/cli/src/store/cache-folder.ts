@@ -46,8 +46,8 @@ const KINDS = {
  */
 export function resolveXdgFolder(kind: keyof typeof KINDS, environment: Environment): string | undefined {
   const { variable, inHome } = KINDS[kind];
-  const given = environment[variable];
-  if (given !== undefined && path.isAbsolute(given)) return path.join(given, 'etcd-kloset');
+  const folder = environment[variable];
+  if (folder !== undefined && path.isAbsolute(folder)) return path.join(folder, 'etcd-kloset');
   const home = homeFolder(environment);
   return home === undefined ? undefined : path.join(home, inHome, 'etcd-kloset');
 }

@@ -5,11 +5,11 @@ import { UsageError } from '../usage-error.ts';
  * Returns the cluster given with `--cluster`, or else the one that the key is limited to. @throws UsageError
  */
 export async function requireClusterName(
-  named: string | undefined,
+  givenName: string | undefined,
   ring: KeyRing,
   store: Store | Promise<Store>,
 ): Promise<string> {
-  const name = named ?? ring.clusterOnly?.name;
+  const name = givenName ?? ring.clusterOnly?.name;
   if (name === undefined) {
     throw new UsageError(
       '--cluster is missing: name of the cluster in the store.',

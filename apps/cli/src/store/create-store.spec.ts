@@ -11,11 +11,11 @@ afterEach(() => rmSync(folder, { recursive: true }));
 async function modeAfter(mode: number): Promise<string> {
   chmodSync(folder, mode);
   const storage = await openStorage(folder);
-  const said: string[] = [];
-  const say = (sentence: string): void => void said.push(sentence);
+  const messages: string[] = [];
+  const say = (sentence: string): void => void messages.push(sentence);
   await prepareEmptyLocation(storage, { note: say, warn: say });
   await storage.close();
-  return `${(statSync(folder).mode & 0o7777).toString(8)}${said.length > 0 ? ', and said' : ''}`;
+  return `${(statSync(folder).mode & 0o7777).toString(8)}${messages.length > 0 ? ', and said' : ''}`;
 }
 
 describe('a folder for a new store', () => {

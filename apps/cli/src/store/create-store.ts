@@ -70,10 +70,10 @@ export async function prepareEmptyLocation(
       advice: 'Use the existing store, or choose an empty location for the new one.',
     });
   }
-  const others = await listForeignFiles(storage);
-  if (others.length > 0) {
-    const named = others.slice(0, 3).join(', ') + (others.length > 3 ? ', …' : '');
-    throw new CliError('store.other-files', `${storage.url} already contains other files: ${named}`, {
+  const foreignFiles = await listForeignFiles(storage);
+  if (foreignFiles.length > 0) {
+    const shownNames = foreignFiles.slice(0, 3).join(', ') + (foreignFiles.length > 3 ? ', …' : '');
+    throw new CliError('store.other-files', `${storage.url} already contains other files: ${shownNames}`, {
       advice: `A store needs a folder of its own. Give an empty or new folder, such as ${storage.url}/etcd-kloset`,
       context: { store: storage.url },
     });

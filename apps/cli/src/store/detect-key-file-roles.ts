@@ -16,11 +16,11 @@ const KEYS = [
  *
  * @throws UsageError; KlosetStoreError `key.*`
  */
-export async function assignKeyRoles(settled: ResolvedOptions<Options>): Promise<ResolvedOptions<Options>> {
-  const values: Record<string, unknown> = { ...settled.values };
+export async function assignKeyRoles(resolvedOptions: ResolvedOptions<Options>): Promise<ResolvedOptions<Options>> {
+  const values: Record<string, unknown> = { ...resolvedOptions.values };
   const sources = new Map<string, Source>();
   for (const { any, ...optionOf } of KEYS) {
-    const source = settled.sourceOf(any);
+    const source = resolvedOptions.sourceOf(any);
     const files = new Map<KeyRole, string[]>();
     for (const file of (values[any] ?? []) as readonly string[]) {
       const role = await detectKeyFileRole(file).catch((error: unknown): KeyRole => {
@@ -31,30 +31,30 @@ export async function assignKeyRoles(settled: ResolvedOptions<Options>): Promise
       });
       files.set(role, [...(files.get(role) ?? []), file]);
     }
-    for (const [role, given] of files) {
+    for (const [role, filesOfRole] of files) {
       const option = optionOf[role];
       if (option === undefined || !(option in values)) {
         // A key from the environment, or one of several, may be meant for other commands.
         if (files.size > 1 || source !== 'command line') continue;
         if (any === 'keyFile') throw needsOwnerError(role);
         throw new UsageError(
-          `${given[0]} is a ${describeRole(role)} key, which cannot back up: give a writer key or the owner key.`,
+          `${filesOfRole[0]} is a ${describeRole(role)} key, which cannot back up: give a writer key or the owner key.`,
         );
       }
-      const before = settled.sourceOf(option);
+      const before = resolvedOptions.sourceOf(option);
       if (before === 'command line' && source === 'environment') continue;
-      if (role !== 'owner' && given.length > 1) {
+      if (role !== 'owner' && filesOfRole.length > 1) {
         throw new UsageError(
-          `Two ${describeRole(role)} keys are given, ${given[0]} and ${given[1]}: give only one.`,
+          `Two ${describeRole(role)} keys are given, ${filesOfRole[0]} and ${filesOfRole[1]}: give only one.`,
         );
       }
-      const others = before === source ? (values[option] as readonly string[]) : [];
-      values[option] = role === 'owner' ? [...others, ...given] : given[0];
+      const earlierFiles = before === source ? (values[option] as readonly string[]) : [];
+      values[option] = role === 'owner' ? [...earlierFiles, ...filesOfRole] : filesOfRole[0];
       sources.set(option, source);
     }
   }
   return {
     values,
-    sourceOf: (name) => sources.get(name) ?? settled.sourceOf(name),
+    sourceOf: (name) => sources.get(name) ?? resolvedOptions.sourceOf(name),
   };
 }

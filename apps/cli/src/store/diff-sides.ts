@@ -37,7 +37,7 @@ export async function withDiffSides(
   work: (sides: readonly OpenedSide[]) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const sides = await Promise.all(names.map(parseSide));
-  const [first, ...others] = sides as [Side, ...Side[]];
+  const [first, ...otherSides] = sides as [Side, ...Side[]];
   const { revision, store, time } = invocation.options;
   if (revision !== undefined && first.revision !== undefined)
     throw new UsageError(`--revision and ${names[0]!} both specify a revision.`, 'Give one of them.');
@@ -46,8 +46,8 @@ export async function withDiffSides(
       `--time needs a snapshot in a store, but ${names[0]!} is not one.`,
       'Give `latest`, or the id of a snapshot.',
     );
-  const wanted = [{ ...first, revision: first.revision ?? revision, time }, ...others];
-  if (!sides.some(({ is }) => is === 'snapshot')) return openSides(invocation, wanted, undefined, work);
+  const requestedSides = [{ ...first, revision: first.revision ?? revision, time }, ...otherSides];
+  if (!sides.some(({ is }) => is === 'snapshot')) return openSides(invocation, requestedSides, undefined, work);
   if (store === undefined) {
     const { name } = sides.find(({ is }) => is === 'snapshot')!;
     throw new UsageError(
@@ -56,8 +56,8 @@ export async function withDiffSides(
     );
   }
   return catchColdStorageExit(() =>
-    withStore({ ...invocation, options: { ...invocation.options, store } }, 'decrypt', (opened, ring) =>
-      openSides(invocation, wanted, { store: opened, ring }, work),
+    withStore({ ...invocation, options: { ...invocation.options, store } }, 'decrypt', (openedStore, ring) =>
+      openSides(invocation, requestedSides, { store: openedStore, ring }, work),
     ),
   );
 }
@@ -65,29 +65,29 @@ export async function withDiffSides(
 /** Opens the sides in order, and closes them in reverse order. */
 async function openSides(
   invocation: SidesInvocation,
-  [side, ...others]: readonly Side[],
+  [side, ...otherSides]: readonly Side[],
   store: { readonly store: Store; readonly ring: KeyRing } | undefined,
   work: (sides: readonly OpenedSide[]) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   if (side === undefined) return work([]);
-  const { is, name: reference, ...moment } = side;
-  const openRemainingSides = (opened: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
-    openSides(invocation, others, store, (more) => work([{ is, ...opened }, ...more]));
+  const { is, name: reference, ...pointOptions } = side;
+  const openRemainingSides = (openedSide: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
+    openSides(invocation, otherSides, store, (remainingSides) => work([{ is, ...openedSide }, ...remainingSides]));
   if (is === 'snapshot') {
     const { cluster } = invocation.options;
     const at = await resolveRestorePoint(
       store!,
       reference,
-      { time: undefined, ...moment, cluster },
+      { time: undefined, ...pointOptions, cluster },
       invocation,
     );
-    return viewNamedSnapshot(invocation, { ...store!, ...at }, (view, reading, snapshot) =>
-      openRemainingSides({ view, reading, snapshot }),
+    return viewNamedSnapshot(invocation, { ...store!, ...at }, (view, readWithThaw, snapshot) =>
+      openRemainingSides({ view, reading: readWithThaw, snapshot }),
     );
   }
   const view = await openView(invocation, side);
   try {
-    return await openRemainingSides({ view, reading: (_, read) => read() });
+    return await openRemainingSides({ view, reading: (_, readData) => readData() });
   } finally {
     await view.close();
   }
@@ -103,11 +103,11 @@ const AT_REVISION = /^(.+)@(\d{1,15})$/s;
 const REFERENCE = /^(latest|\d{1,8}(t\d*(z(-[\da-f]*)?)?)?)$/i;
 
 async function parseSide(text: string): Promise<Side> {
-  const whole = await detectSideKind(text);
-  if (whole !== undefined) return { is: whole, name: text, revision: undefined };
+  const kindOfText = await detectSideKind(text);
+  if (kindOfText !== undefined) return { is: kindOfText, name: text, revision: undefined };
   const [, name = text, revision] = AT_REVISION.exec(text) ?? [];
-  const is = await detectSideKind(name);
-  if (is !== undefined) return { is, name, revision: revision === undefined ? undefined : Number(revision) };
+  const kindOfName = await detectSideKind(name);
+  if (kindOfName !== undefined) return { is: kindOfName, name, revision: revision === undefined ? undefined : Number(revision) };
   throw new UsageError(
     `${text} is neither a snapshot nor an existing file or folder.`,
     'Give `latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory.',
@@ -118,6 +118,6 @@ async function parseSide(text: string): Promise<Side> {
 async function detectSideKind(name: string): Promise<Side['is'] | undefined> {
   if (name === 'live') return 'live';
   if (REFERENCE.test(name)) return 'snapshot';
-  const found = await stat(name).catch(() => undefined);
-  return found && (found.isDirectory() ? 'folder' : 'file');
+  const stats = await stat(name).catch(() => undefined);
+  return stats && (stats.isDirectory() ? 'folder' : 'file');
 }

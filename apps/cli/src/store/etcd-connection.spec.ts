@@ -68,9 +68,9 @@ describe('variables of etcdctl', () => {
     ['ETCDCTL_USERNAME', 'set ETCDCTL_USER instead'],
     ['ETCDCTL_AUTH_JWT_TOKEN', 'ETCDCTL_AUTH_JWT_TOKEN is ignored'],
     ['ETCDCTL_ENDPIONTS', 'ETCDCTL_ENDPIONTS is ignored'],
-  ])('%s causes a warning that does not show its value', async (name, says) => {
+  ])('%s causes a warning that does not show its value', async (name, expectedMessage) => {
     const { warnings } = await connectWith({ [name]: 'secret' });
-    expect(warnings).toEqual([expect.stringContaining(says)]);
+    expect(warnings).toEqual([expect.stringContaining(expectedMessage)]);
     expect(warnings.join()).not.toContain('secret');
   });
 

@@ -142,30 +142,30 @@ async function resolveAuth(
   sourceOf: (name: 'user' | 'password' | 'passwordFile') => Source,
   report: Pick<Report, 'warn'>,
 ): Promise<EtcdAuth | undefined> {
-  const { user: given, password, passwordFile } = options;
-  if (given === undefined) {
-    const typed = (['password', 'passwordFile'] as const).some((name) => sourceOf(name) === 'command line');
-    if (typed) throw new UsageError('A password is given without --user.');
+  const { user: userOption, password, passwordFile } = options;
+  if (userOption === undefined) {
+    const isOnCommandLine = (['password', 'passwordFile'] as const).some((name) => sourceOf(name) === 'command line');
+    if (isOnCommandLine) throw new UsageError('A password is given without --user.');
     return undefined;
   }
-  const colon = given.indexOf(':');
-  const user = colon < 0 ? given : given.slice(0, colon);
+  const colon = userOption.indexOf(':');
+  const user = colon < 0 ? userOption : userOption.slice(0, colon);
   if (user === '') throw new UsageError('--user has no name.');
   const readFromFile = passwordFile === undefined ? undefined : () => readPassword(passwordFile, report);
   const passwordSources = [
-    { from: sourceOf('user'), read: colon < 0 ? undefined : () => given.slice(colon + 1) },
+    { from: sourceOf('user'), read: colon < 0 ? undefined : () => userOption.slice(colon + 1) },
     { from: sourceOf('password'), read: password === undefined ? undefined : () => password },
     { from: sourceOf('passwordFile'), read: readFromFile },
   ].filter(({ read }) => read !== undefined);
-  const typed = passwordSources.filter(({ from }) => from === 'command line');
-  const [way, ...more] = typed.length > 0 ? typed : passwordSources;
+  const commandLineSources = passwordSources.filter(({ from }) => from === 'command line');
+  const [way, ...otherSources] = commandLineSources.length > 0 ? commandLineSources : passwordSources;
   if (way === undefined) {
     throw new UsageError(
       `There is no password for the user ${JSON.stringify(user)}.`,
       'Give --password-file, or set ETCD_KLOSET_PASSWORD or ETCDCTL_PASSWORD.',
     );
   }
-  if (more.length > 0) throw new UsageError('The password is given in more than one way.', 'Give it once.');
+  if (otherSources.length > 0) throw new UsageError('The password is given in more than one way.', 'Give it once.');
   // A pipe or a terminal cannot be read a second time.
   const isInFile =
     way.read === readFromFile && statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;

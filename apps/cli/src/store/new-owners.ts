@@ -66,21 +66,21 @@ export function ownerDocument({ keyFile, label, kind, recipient, file, postQuant
  * @throws KlosetStoreError `key.bad-recipient`, `key.bad-label`, `key.file-exists`, `key.file-failed`,
  * `key.unreadable`
  */
-export async function planOwners(wanted: OwnerOptions, report: Report): Promise<NewOwner[]> {
+export async function planOwners(ownerOptions: OwnerOptions, report: Report): Promise<NewOwner[]> {
   const owners: NewOwner[] = [];
-  for (const text of wanted.recipient) owners.push(await parseRecipient(text));
-  for (const file of wanted.passphraseFiles) {
+  for (const text of ownerOptions.recipient) owners.push(await parseRecipient(text));
+  for (const file of ownerOptions.passphraseFiles) {
     const { passphrase, warnings } = await readPassphraseFile(file);
     warnings.forEach(report.warn);
     owners.push({ kind: 'passphrase', label: labelFromFileName(file), passphrase, file: path.resolve(file) });
   }
-  for (const file of wanted.generateIdentity) {
+  for (const file of ownerOptions.generateIdentity) {
     await requireNewFile(file);
     owners.push({
       kind: 'identity',
       label: labelFromFileName(file),
       file: path.resolve(file),
-      classic: wanted.classic,
+      classic: ownerOptions.classic,
     });
   }
   const files = owners.flatMap((owner) => (owner.kind === 'identity' ? [owner.file] : []));
@@ -132,8 +132,8 @@ export function notPostQuantumWarning(
   );
 }
 
-async function parseRecipient(given: string): Promise<NewOwner> {
-  const text = given.trim();
+async function parseRecipient(argument: string): Promise<NewOwner> {
+  const text = argument.trim();
   const at = text.indexOf('=');
   const recipient = text.slice(at + 1);
   await checkRecipient(recipient);

@@ -29,19 +29,19 @@ export async function testObjectLocks(
     isNew,
   }: { readonly report: Report; readonly signal: AbortSignal; readonly isNew: boolean },
 ): Promise<LocksDocument> {
-  const found = await inspectObjectLocks(storage, signal, isNew);
-  if (found === undefined) return null;
-  if (isNew) requireRequestedLocksEnforced(storage, found);
-  const wanted = storage.lock?.wanted;
-  const { enforced, byDefault, enabled, versioned, reason } = found;
-  if (enforced === false && wanted !== undefined) {
+  const lockStatus = await inspectObjectLocks(storage, signal, isNew);
+  if (lockStatus === undefined) return null;
+  if (isNew) requireRequestedLocksEnforced(storage, lockStatus);
+  const requestedLock = storage.lock?.wanted;
+  const { enforced, byDefault, enabled, versioned, reason } = lockStatus;
+  if (enforced === false && requestedLock !== undefined) {
     report.warn(`the store URL requests locks, but they are not enforced: ${reason ?? 'unknown reason'}`);
   }
-  if (enforced === undefined && (enabled || wanted !== undefined)) {
+  if (enforced === undefined && (enabled || requestedLock !== undefined)) {
     report.warn(`could not test whether locks are enforced: ${reason ?? 'unknown reason'}`);
   }
   return {
-    asked: wanted ?? null,
+    asked: requestedLock ?? null,
     byDefault: byDefault ?? null,
     enabled,
     versioned,
@@ -74,9 +74,9 @@ export function formatLocks(locks: LocksDocument): string {
   if (enforced === false) return `none: ${reason ?? 'not enforced'}; ${versions}`;
   if (enforced === null && !enabled) return `unknown: ${reason ?? 'could not be tested'}`;
   const terms = asked ?? byDefault;
-  const what =
+  const lockText =
     terms === null
       ? 'nothing is locked unless the store URL requests it (lock=compliance:30d)'
       : `new objects are locked for ${plural(terms.days, 'day')} in ${terms.mode} mode, as set by the ${asked === null ? 'bucket' : 'store URL'}`;
-  return `${enforced === true ? 'enforced (tested)' : 'enabled, but could not be tested'}; ${what}; ${versions}`;
+  return `${enforced === true ? 'enforced (tested)' : 'enabled, but could not be tested'}; ${lockText}; ${versions}`;
 }

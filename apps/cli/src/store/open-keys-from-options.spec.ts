@@ -17,13 +17,13 @@ function chosen(typed: Partial<GivenKeys>, environment: Partial<GivenKeys>, need
 
 describe('chooseKey', () => {
   const writer = { writerKeyFile: 'w' };
-  const keeper = { keeperKeyFile: 'k' };
+  const maintenanceOptions = { keeperKeyFile: 'k' };
   const owner = { identityFile: ['i'] };
   const phrase = { passphraseFile: ['p'] };
 
   it('chooses the least privileged key that is sufficient', () => {
     expect(chosen({ ...writer, ...owner }, {}, 'backup')).toBe('writer');
-    expect(chosen({ ...writer, ...keeper, ...owner }, {}, 'read')).toBe('keeper');
+    expect(chosen({ ...writer, ...maintenanceOptions, ...owner }, {}, 'read')).toBe('keeper');
     expect(chosen({ ...writer, ...phrase }, {}, 'decrypt')).toBe('owner');
   });
 
@@ -34,7 +34,7 @@ describe('chooseKey', () => {
 
   it('falls back to an insufficient key, so that its error can say which key is needed', () => {
     expect(chosen(writer, {}, 'decrypt')).toBe('writer');
-    expect(chosen({}, keeper, 'backup')).toBe('keeper');
+    expect(chosen({}, maintenanceOptions, 'backup')).toBe('keeper');
   });
 
   it('returns undefined if no key is given', () => {

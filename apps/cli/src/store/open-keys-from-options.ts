@@ -50,16 +50,16 @@ const ADVICE: Readonly<Record<KeyPurpose, string>> = {
  * returned, so that its error can say which key is needed.
  */
 export function chooseKey(
-  given: GivenKeys,
+  givenKeys: GivenKeys,
   sourceOf: (option: keyof GivenKeys) => Source,
-  need: KeyPurpose,
+  keyPurpose: KeyPurpose,
 ): 'writer' | 'keeper' | 'owner' | undefined {
   const isGiven = (option: keyof GivenKeys, source: Source): boolean => {
-    const value = given[option];
+    const value = givenKeys[option];
     return value !== undefined && value.length > 0 && sourceOf(option) === source;
   };
   for (const source of ['command line', 'environment'] as const) {
-    const has = {
+    const isRoleGiven = {
       writer: isGiven('writerKeyFile', source),
       keeper: isGiven('keeperKeyFile', source),
       owner: isGiven('identityFile', source) || isGiven('passphraseFile', source),
@@ -70,8 +70,8 @@ export function chooseKey(
       keep: ['keeper', 'owner', 'writer'],
       decrypt: ['owner', 'writer', 'keeper'],
     } as const;
-    const found = order[need].find((role) => has[role]);
-    if (found !== undefined) return found;
+    const chosenRole = order[keyPurpose].find((role) => isRoleGiven[role]);
+    if (chosenRole !== undefined) return chosenRole;
   }
   return undefined;
 }
@@ -96,11 +96,11 @@ export interface KeyContext<Given extends GivenOwnerKeys = GivenKeys> {
 /** Starts reading the store's key files while the store is still opening, if the owner key will be used. */
 export function prefetchKeyFiles(
   storage: Store['storage'],
-  need: KeyPurpose,
+  keyPurpose: KeyPurpose,
   { given, sourceOf, signal }: KeyContext,
   onRecovered: Store['onRecovered'],
 ): KeyContext['keyFiles'] {
-  if (chooseKey(given, sourceOf, need) !== 'owner') return undefined;
+  if (chooseKey(given, sourceOf, keyPurpose) !== 'owner') return undefined;
   const keyFiles = readKeyFiles(storage, signal, onRecovered);
   // If opening the store fails, nothing awaits this promise.
   keyFiles.catch(() => undefined);
@@ -108,32 +108,32 @@ export function prefetchKeyFiles(
 }
 
 /** @throws UsageError when no key is given; KlosetStoreError `key.*` */
-export async function openGivenKey(store: Store, need: KeyPurpose, use: KeyContext): Promise<KeyRing> {
-  const ring = await openGivenKeyIfAny(store, need, use);
-  if (ring === undefined) throw new UsageError('No key was given.', ADVICE[need]);
+export async function openGivenKey(store: Store, keyPurpose: KeyPurpose, keyContext: KeyContext): Promise<KeyRing> {
+  const ring = await openGivenKeyIfAny(store, keyPurpose, keyContext);
+  if (ring === undefined) throw new UsageError('No key was given.', ADVICE[keyPurpose]);
   return ring;
 }
 
 /** @returns undefined when no key is given */
 export async function openGivenKeyIfAny(
   store: Store,
-  need: KeyPurpose,
-  use: KeyContext,
+  keyPurpose: KeyPurpose,
+  keyContext: KeyContext,
 ): Promise<KeyRing | undefined> {
-  requireStoreId(store, use.given.storeId);
-  const role = chooseKey(use.given, use.sourceOf, need);
+  requireStoreId(store, keyContext.given.storeId);
+  const role = chooseKey(keyContext.given, keyContext.sourceOf, keyPurpose);
   switch (role) {
     case 'writer':
     case 'keeper': {
-      const file = (role === 'writer' ? use.given.writerKeyFile : use.given.keeperKeyFile)!;
-      const ring = await openCredentialFile(store, file, role, use.report.warn);
+      const file = (role === 'writer' ? keyContext.given.writerKeyFile : keyContext.given.keeperKeyFile)!;
+      const ring = await openCredentialFile(store, file, role, keyContext.report.warn);
       // A writer or maintenance key is valid for one store only, so this store is authentic.
-      await rememberStore(store, use.environment);
+      await rememberStore(store, keyContext.environment);
       await store.restoreRootFiles?.();
       return ring;
     }
     case 'owner':
-      return ownerRing(await openOwnerBundle(store, use, need === 'read'));
+      return ownerRing(await openOwnerBundle(store, keyContext, keyPurpose === 'read'));
     case undefined:
       return undefined;
   }
@@ -147,14 +147,14 @@ export async function openGivenKeyIfAny(
  */
 export async function openOwnerBundle(
   store: Store,
-  use: KeyContext<GivenOwnerKeys>,
+  keyContext: KeyContext<GivenOwnerKeys>,
   isReadOnlyCommand = false,
 ): Promise<MasterBundle> {
-  const secrets = use.secrets ?? (await readOwnerSecrets(use));
-  const bundle = await openOwnerKeys(store, secrets, use.signal, use.keyFiles);
-  const { environment, report, storeIdOption } = use;
+  const secrets = keyContext.secrets ?? (await readOwnerSecrets(keyContext));
+  const bundle = await openOwnerKeys(store, secrets, keyContext.signal, keyContext.keyFiles);
+  const { environment, report, storeIdOption } = keyContext;
   await verifyStoreIdentity(store, {
-    storeId: use.given.storeId,
+    storeId: keyContext.given.storeId,
     storeIdOption,
     named: secrets.stores ?? [],
     isReadOnlyCommand,
@@ -172,13 +172,13 @@ export async function readOwnerSecrets({
   sourceOf,
   report,
 }: Pick<KeyContext<GivenOwnerKeys>, 'given' | 'sourceOf' | 'report'>): Promise<OwnerSecrets> {
-  const wanted = (['command line', 'environment'] as const).find((source) =>
+  const keySource = (['command line', 'environment'] as const).find((source) =>
     (['identityFile', 'passphraseFile'] as const).some(
       (option) => given[option].length > 0 && sourceOf(option) === source,
     ),
   );
   const listGivenFiles = (option: 'identityFile' | 'passphraseFile'): readonly string[] =>
-    sourceOf(option) === wanted ? given[option] : [];
+    sourceOf(option) === keySource ? given[option] : [];
   const secrets = await readOwnerFiles(
     { identityFiles: listGivenFiles('identityFile'), passphraseFiles: listGivenFiles('passphraseFile') },
     report.warn,

@@ -1,7 +1,7 @@
 import { parseKey } from '@etcd-kloset/inspect';
 import { UsageError } from '../usage-error.ts';
 
-interface Given {
+interface PrefixInvocation {
   /** PREFIX, if given, is the last argument. */
   readonly arguments: readonly string[];
   readonly options: { readonly prefix: boolean | undefined };
@@ -14,12 +14,12 @@ interface Given {
  * @param at the index of PREFIX among the arguments
  * @throws UsageError
  */
-export function parsePrefixArgument({ arguments: words, options }: Given, at = 0): Uint8Array | undefined {
-  const below = words[at];
-  if (below === undefined) {
+export function parsePrefixArgument({ arguments: words, options }: PrefixInvocation, at = 0): Uint8Array | undefined {
+  const prefixArgument = words[at];
+  if (prefixArgument === undefined) {
     if (options.prefix === true)
       throw new UsageError('--prefix needs a PREFIX argument.', 'Give one, such as /tenant-a/.');
     return undefined;
   }
-  return parseKey(options.prefix === true || below.endsWith('/') ? below : `${below}/`);
+  return parseKey(options.prefix === true || prefixArgument.endsWith('/') ? prefixArgument : `${prefixArgument}/`);
 }

@@ -50,14 +50,14 @@ export async function resolveRestorePoint(
   rejectRevisionWithTime({ revision, time });
   const isLatest = reference === 'latest';
   if (time === undefined && (revision === undefined || !isLatest)) return { reference, revision };
-  const found = await resolveInCatalog(
+  const restorePoint = await resolveInCatalog(
     { store, ring },
     { reference, cluster: clusterName, revision, time },
     signal,
   );
-  found.warnings.forEach(report.warn);
-  if (found.at !== undefined && time !== undefined) report.note(describeRevisionAtTime(time, found.at));
-  return { reference: found.snapshot, revision: found.revision };
+  restorePoint.warnings.forEach(report.warn);
+  if (restorePoint.at !== undefined && time !== undefined) report.note(describeRevisionAtTime(time, restorePoint.at));
+  return { reference: restorePoint.snapshot, revision: restorePoint.revision };
 }
 
 /** Warns if the change log holds writes that are newer than the snapshot, because reading only the snapshot misses them. */
@@ -66,6 +66,6 @@ export async function warnAboutNewerChanges(
   { report, signal }: Context,
 ): Promise<void> {
   (await listSnapshotWarnings({ ...snapshot, isLatest: false })).forEach(report.warn);
-  const newer = await findNewestWriteAfterSnapshot(snapshot, signal);
-  if (newer !== undefined) report.warn(describeNewerWrites(newer));
+  const newestWrite = await findNewestWriteAfterSnapshot(snapshot, signal);
+  if (newestWrite !== undefined) report.warn(describeNewerWrites(newestWrite));
 }

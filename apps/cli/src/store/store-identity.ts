@@ -45,9 +45,9 @@ export function buildStoreOpeningOptions(
 }
 
 /** @throws CliError `store.changed` if the store does not have the id given with `--store-id` */
-export function requireStoreId({ id, storage }: Store, wanted: string | undefined): void {
-  if (wanted === undefined || wanted === id) return;
-  throw new CliError('store.changed', `the store in ${storage.url} is ${id}, not ${wanted}`, {
+export function requireStoreId({ id, storage }: Store, expectedId: string | undefined): void {
+  if (expectedId === undefined || expectedId === id) return;
+  throw new CliError('store.changed', `the store in ${storage.url} is ${id}, not ${expectedId}`, {
     advice:
       'Check the URL and the id. If both are right, the store has been replaced: use a copy of the original one.',
     context: { store: storage.url },
@@ -69,8 +69,8 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
   const { storeId, storeIdOption = '--store-id', named, isReadOnlyCommand, environment, report } = expected;
   requireStoreId(store, storeId);
   const ifYours = `If you trust this store, run the command again and add ${storeIdOption} ${id}`;
-  const known = openKnownStores(environment);
-  const before = await known.at(storage.url);
+  const knownStores = openKnownStores(environment);
+  const before = await knownStores.at(storage.url);
   if (storeId === undefined && before.length > 0 && !before.includes(id)) {
     const sentence = `the store in ${storage.url} has changed: its id is ${id}, and was ${before.at(-1)!}`;
     if (!isReadOnlyCommand) {
@@ -90,7 +90,7 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
     ]);
     return;
   }
-  await known.add(storage.url, id);
+  await knownStores.add(storage.url, id);
 }
 
 /**
@@ -175,10 +175,10 @@ function normalizeLocation(address: string, environment: Environment): string {
   const { searchParams } = new URL(address);
   const place = new URL(address.replace(/\?.*/, ''));
   // The AWS SDK reads the endpoint from these variables.
-  const usual = environment['AWS_ENDPOINT_URL_S3'] ?? environment['AWS_ENDPOINT_URL'];
+  const defaultEndpoint = environment['AWS_ENDPOINT_URL_S3'] ?? environment['AWS_ENDPOINT_URL'];
   for (const name of LOCATION_PARAMETERS) {
-    const given = searchParams.get(name) ?? (name === 'endpoint' ? usual : undefined);
-    if (given !== undefined) place.searchParams.set(name, given);
+    const parameterValue = searchParams.get(name) ?? (name === 'endpoint' ? defaultEndpoint : undefined);
+    if (parameterValue !== undefined) place.searchParams.set(name, parameterValue);
   }
   return place.href;
 }

@@ -20,7 +20,7 @@ type LookInvocation = Invocation<typeof inspectOptions>;
  */
 export type ReadWithThaw = <T>(
   chunks: () => WantedChunks | Promise<WantedChunks>,
-  read: () => Promise<T>,
+  readData: () => Promise<T>,
 ) => Promise<T>;
 
 /** Ends a command early, after its result has been printed. */
@@ -50,16 +50,16 @@ export async function withSnapshotView(
     withStore(invocation, 'decrypt', async (store, ring) => {
       const at = await resolveRestorePoint({ store, ring }, reference, invocation.options, invocation);
       const { options, report, signal } = invocation;
-      return viewNamedSnapshot(invocation, { store, ring, ...at }, async (view, reading, snapshot) => {
+      return viewNamedSnapshot(invocation, { store, ring, ...at }, async (view, readWithThaw, snapshot) => {
         if ((options.time ?? options.revision) === undefined)
           await warnAboutNewerChanges(snapshot, { report, signal });
-        return work(view, reading, snapshot);
+        return work(view, readWithThaw, snapshot);
       });
     }),
   );
 }
 
-type ViewHandler = (view: KeyView, reading: ReadWithThaw, snapshot: OpenedSnapshot) => Promise<ExitCode>;
+type ViewHandler = (view: KeyView, readWithThaw: ReadWithThaw, snapshot: OpenedSnapshot) => Promise<ExitCode>;
 
 interface SnapshotSelection {
   readonly store: Store;
@@ -80,16 +80,16 @@ export async function viewNamedSnapshot(
   const { options, report, signal } = invocation;
   const snapshot = await openNamedSnapshot(store, ring, reference, options.cluster, report.warn, 'look');
   const { id, cluster } = snapshot.summary;
-  const reading = createThawingReader(invocation, snapshot.cluster, {
+  const readWithThaw = createThawingReader(invocation, snapshot.cluster, {
     document: { snapshot: id, cluster },
     subject: `reading snapshot ${id} of ${cluster}`,
   });
-  const view = await reading(
+  const view = await readWithThaw(
     () => chunksOfSnapshot(snapshot, { database: true, attachments: false }),
     () => viewSnapshot(snapshot, { revision, signal }),
   );
   try {
-    return await work(view, reading, snapshot);
+    return await work(view, readWithThaw, snapshot);
   } finally {
     await view.close();
   }
@@ -99,22 +99,22 @@ export async function viewNamedSnapshot(
 export function createThawingReader(
   invocation: ThawInvocation,
   cluster: Cluster,
-  what: Pick<ThawRequest, 'document' | 'subject'>,
+  thawSubject: Pick<ThawRequest, 'document' | 'subject'>,
 ): ReadWithThaw {
   const { options, signal } = invocation;
-  return async (chunks, read) => {
+  return async (chunks, readData) => {
     try {
-      if (options.thawPlan !== true) return await read();
+      if (options.thawPlan !== true) return await readData();
     } catch (error) {
       if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
     }
     const planRetrieval = async (): Promise<ThawPlan> => planThaw(cluster, await chunks(), { signal });
     const exitCode = await thawIfNeeded(
-      { ...what, storage: cluster.store.storage, plan: planRetrieval },
+      { ...thawSubject, storage: cluster.store.storage, plan: planRetrieval },
       invocation,
     );
     if (exitCode !== undefined) throw new EarlyExit(exitCode);
-    return read();
+    return readData();
   };
 }
 

@@ -19,10 +19,10 @@ export interface StorageOptions {
 /** Opens the storage for the duration of `work`. Temporary failures are retried until the signal aborts. */
 export async function withStorage<T>(
   url: string,
-  use: StorageOptions,
+  storageOptions: StorageOptions,
   work: (storage: Storage) => Promise<T>,
 ): Promise<T> {
-  return withStoragePromise(url, use, async (opening) => work(await opening));
+  return withStoragePromise(url, storageOptions, async (opening) => work(await opening));
 }
 
 /**
@@ -42,16 +42,16 @@ export async function withStoragePromise<T>(
       if (tries > 1) report.warn(`${error.message} Trying again in ${(pauseMs / 1000).toFixed(1)} s.`);
     },
   };
-  const ended = new AbortController();
-  const opening = openStorageWithRetry(url, { create, signal: ended.signal }, policy);
+  const storageEnd = new AbortController();
+  const opening = openStorageWithRetry(url, { create, signal: storageEnd.signal }, policy);
   opening.catch(() => undefined);
   try {
     return await work(opening);
   } finally {
-    ended.abort();
+    storageEnd.abort();
     const storage = await opening.catch(() => undefined);
-    const elsewhere = storage && describeEndpointOverride(storage);
-    if (elsewhere !== undefined) report.note(elsewhere);
+    const endpointOverride = storage && describeEndpointOverride(storage);
+    if (endpointOverride !== undefined) report.note(endpointOverride);
     await storage?.close();
   }
 }

@@ -38,17 +38,17 @@ interface StoreInvocation {
  */
 export async function withStore<T>(
   invocation: StoreInvocation,
-  need: KeyPurpose,
+  keyPurpose: KeyPurpose,
   work: (store: Store, ring: KeyRing) => Promise<T>,
 ): Promise<T> {
   const { options, sourceOf, environment, report, signal } = invocation;
   return withStorage(options.store, storageOptions(invocation), async (storage) => {
-    const onRecovered = need === 'backup' ? undefined : warnOncePerRecoveredObject(report);
-    const use: KeyContext = { given: options, sourceOf, environment, report, signal };
-    const keyFiles = prefetchKeyFiles(storage, need, use, onRecovered);
+    const onRecovered = keyPurpose === 'backup' ? undefined : warnOncePerRecoveredObject(report);
+    const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
+    const keyFiles = prefetchKeyFiles(storage, keyPurpose, keyContext, onRecovered);
     const store = await openStoreWithCache(storage, invocation, onRecovered);
-    const ring = await openGivenKey(store, need, { ...use, keyFiles });
-    if (need === 'keep') await requireCurrentMaintenanceKey(store, ring, report.warn);
+    const ring = await openGivenKey(store, keyPurpose, { ...keyContext, keyFiles });
+    if (keyPurpose === 'keep') await requireCurrentMaintenanceKey(store, ring, report.warn);
     return work(store, ring);
   });
 }
@@ -68,12 +68,12 @@ export async function withOpeningStore<T>(
   const ring = await readCredentialRing(file, 'writer', report.warn);
   return withStoragePromise(options.store, storageOptions(invocation), (opening) => {
     const store = opening.then(async (storage) => {
-      const opened = await openStoreWithCache(storage, invocation);
-      requireStoreId(opened, options.storeId);
-      requireSameStore(opened, ring, file);
-      await rememberStore(opened, environment);
-      await opened.restoreRootFiles?.();
-      return opened;
+      const openedStore = await openStoreWithCache(storage, invocation);
+      requireStoreId(openedStore, options.storeId);
+      requireSameStore(openedStore, ring, file);
+      await rememberStore(openedStore, environment);
+      await openedStore.restoreRootFiles?.();
+      return openedStore;
     });
     store.catch(() => undefined);
     return work(store, ring);
@@ -101,11 +101,11 @@ function openStoreWithCache(
 }
 
 /** Returns a callback that warns once per object when an older version of the object is used. */
-export function warnOncePerRecoveredObject(report: Report): (found: RecoveredObject) => void {
-  const reported = new Set<string>();
+export function warnOncePerRecoveredObject(report: Report): (recoveredObject: RecoveredObject) => void {
+  const reportedNames = new Set<string>();
   return ({ name, was, version, modified }) => {
-    if (reported.has(name)) return;
-    reported.add(name);
+    if (reportedNames.has(name)) return;
+    reportedNames.add(name);
     report.warn(
       `${name} was ${was}, so its intact version ${version} from ${modified.toISOString()} is used. Run \`etcd-kloset check\` for advice.`,
     );

@@ -54,31 +54,31 @@ export interface ThawRequest {
  * exit code.
  */
 export async function thawIfNeeded(
-  wanted: ThawRequest,
+  request: ThawRequest,
   invocation: ThawInvocation,
 ): Promise<ExitCode | undefined> {
   const { options, report, signal } = invocation;
   requireValidThawOptions(invocation);
-  const { storage } = wanted;
+  const { storage } = request;
   const prices = await loadPrices(options.thawPrices, storage.url);
   const days = options.thawDays ?? DEFAULT_DAYS;
-  const buildPlanResult = (plan: ThawPlan, more: Partial<PlannedThaw> = {}): PlannedThaw => ({
+  const buildPlanResult = (plan: ThawPlan, extraFields: Partial<PlannedThaw> = {}): PlannedThaw => ({
     plan,
     ready: isThawComplete(plan),
     estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days }, prices)),
     asked: undefined,
     next: undefined,
-    ...more,
+    ...extraFields,
   });
   const printResult = (result: PlannedThaw): void => {
     // --json: with --thaw-plan, or if chunks are in cold storage
     report.answer(
-      { ...wanted.document, thaw: thawDocument(result) },
-      () => `${wanted.subject} ${formatThawPlan(result)}`,
+      { ...request.document, thaw: thawDocument(result) },
+      () => `${request.subject} ${formatThawPlan(result)}`,
     );
   };
 
-  const before = await wanted.plan();
+  const before = await request.plan();
   if (options.thawPlan === true) {
     printResult(
       buildPlanResult(before, isThawComplete(before) ? {} : { next: buildRerunCommand(invocation, before) }),
@@ -96,16 +96,16 @@ export async function thawIfNeeded(
     return FROZEN_EXIT;
   }
   const parameters: ThawParameters = { tier: options.thaw, days };
-  const worthwhile = wanted.inParts === true ? { ...before, absent: [] } : before;
-  const asked = await thaw(storage, worthwhile, parameters, { signal });
-  if (asked.asked + asked.readable > 0) {
+  const worthwhile = request.inParts === true ? { ...before, absent: [] } : before;
+  const thawResult = await thaw(storage, worthwhile, parameters, { signal });
+  if (thawResult.asked + thawResult.readable > 0) {
     const stay = storage.cold?.staysThawed === true ? 'permanently' : `for ${plural(days, 'day')}`;
-    report.note(`requested retrieval of ${plural(asked.asked, 'chunk')}, ${options.thaw}, ${stay}`);
+    report.note(`requested retrieval of ${plural(thawResult.asked, 'chunk')}, ${options.thaw}, ${stay}`);
   }
-  const after = await wanted.plan();
+  const after = await request.plan();
   if (isThawComplete(after)) return undefined;
   if (options.thawWait !== true) {
-    printResult(buildPlanResult(after, { asked, next: buildRerunCommand(invocation, after) }));
+    printResult(buildPlanResult(after, { asked: thawResult, next: buildRerunCommand(invocation, after) }));
     return FROZEN_EXIT;
   }
   report.note(
@@ -135,9 +135,9 @@ async function loadPrices(file: string | undefined, url: string): Promise<PriceL
  * must still be requested.
  */
 function buildRerunCommand({ words, options }: ThawInvocation, { frozen }: ThawPlan): string {
-  const kept = words.filter((word) => !/^--(no-)?(thaw-)?plan(=|$)/.test(word));
+  const keptWords = words.filter((word) => !/^--(no-)?(thaw-)?plan(=|$)/.test(word));
   const isToBeAsked = frozen.objects > 0 && options.thaw === undefined;
   // Options must come before `--`.
-  const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
-  return shellCommand([PROGRAM, ...kept.toSpliced(end, 0, ...(isToBeAsked ? ['--thaw', 'standard'] : []))]);
+  const end = keptWords.includes('--') ? keptWords.indexOf('--') : keptWords.length;
+  return shellCommand([PROGRAM, ...keptWords.toSpliced(end, 0, ...(isToBeAsked ? ['--thaw', 'standard'] : []))]);
 }

@@ -91,10 +91,10 @@ export function formatThawPlan({ plan, ready, estimates, asked, next }: PlannedT
 }
 
 function sumPlanAmounts({ hot, frozen, thawing, thawed }: ThawPlan): Amount {
-  const all = [hot, frozen, thawing, thawed];
+  const amounts = [hot, frozen, thawing, thawed];
   return {
-    objects: all.reduce((sum, { objects }) => sum + objects, 0),
-    bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
+    objects: amounts.reduce((sum, { objects }) => sum + objects, 0),
+    bytes: amounts.reduce((sum, { bytes }) => sum + bytes, 0),
   };
 }
 
@@ -138,9 +138,9 @@ function formatTiers(estimates: readonly ThawEstimate[]): string {
   );
 }
 
-export function formatRetrievalTime(usual: UsualTime | undefined): string {
-  if (usual === undefined) return 'unknown';
-  const { leastMs, mostMs } = usual;
+export function formatRetrievalTime(usualTime: UsualTime | undefined): string {
+  if (usualTime === undefined) return 'unknown';
+  const { leastMs, mostMs } = usualTime;
   const isShort = mostMs < 3_600_000;
   const toMinutesOrHours = (ms: number): string =>
     formatCount(Math.round(ms / (isShort ? 60_000 : 3_600_000)));

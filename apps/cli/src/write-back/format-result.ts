@@ -33,7 +33,7 @@ export interface WriteBackContext {
 
 export type Outcomes = ReadonlyMap<KeyPair, WriteOutcome>;
 
-interface Done {
+interface WriteBackResult {
   readonly outcomes: Outcomes;
   readonly backup: SnapshotSummary;
   readonly undo: string;
@@ -54,7 +54,7 @@ export function formatPreview(facts: WriteBackContext): string {
   const byChange = (['delete', 'overwrite', 'make'] as const).map(
     (change) => [change, writes.filter((pair) => classifyChange(pair) === change)] as const,
   );
-  const [deleted, overwritten, made] = byChange.map(([, pairs]) => formatCount(pairs.length));
+  const [deleted, overwritten, createdCount] = byChange.map(([, pairs]) => formatCount(pairs.length));
   const total = writes.length + changed.length + left.length + skippedLeased.length;
   return [
     formatFields([
@@ -78,9 +78,9 @@ export function formatPreview(facts: WriteBackContext): string {
               { title: 'LEASE IN SNAPSHOT' },
             ],
             [...byChange, ['skip', skippedLeased] as const, ['skip', [...changed, ...left]] as const].flatMap(
-              ([what, pairs]) =>
+              ([action, pairs]) =>
                 formatKeyRows(
-                  what === 'make' ? 'create' : what,
+                  action === 'make' ? 'create' : action,
                   pairs,
                   total > MAX_LINES ? FIRST_LINES : MAX_LINES,
                 ),
@@ -88,7 +88,7 @@ export function formatPreview(facts: WriteBackContext): string {
           ),
         ]),
     ...(total > MAX_LINES ? ['--dry-run --json lists all of them'] : []),
-    `${made} to create, ${overwritten} to overwrite, ${deleted} to delete; ${plural(same, 'key')} unchanged`,
+    `${createdCount} to create, ${overwritten} to overwrite, ${deleted} to delete; ${plural(same, 'key')} unchanged`,
     ...formatTotalSize(writes),
     ...formatChangedByOthers(changed),
     ...formatSkipped(left),
@@ -120,34 +120,34 @@ function formatChangedByOthers(changed: readonly KeyPair[]): string[] {
  */
 export const STOP_FIRST = 'Stop that API server and its controllers first, and start them again afterwards';
 
-function formatKeyRows(what: string, pairs: readonly KeyPair[], most: number): string[][] {
+function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: number): string[][] {
   const rows = pairs
-    .slice(0, most)
+    .slice(0, maxRows)
     .map((pair) => [
-      what,
+      action,
       formatKey(pair.latin1),
       pair.then === undefined ? '-' : formatBytes(pair.then.valueSize),
       formatLeaseId(pair.then?.lease ?? 0n) ?? '-',
     ]);
-  const more = pairs.length - rows.length;
-  return more === 0 ? rows : [...rows, [what, `… and ${plural(more, 'more key')}`, '', '']];
+  const omittedCount = pairs.length - rows.length;
+  return omittedCount === 0 ? rows : [...rows, [action, `… and ${plural(omittedCount, 'more key')}`, '', '']];
 }
 
-function formatSkipped(left: readonly KeyPair[]): string[] {
-  const others = left.filter(({ then }) => then === undefined).length;
-  const changed = left.length - others;
+function formatSkipped(skippedPairs: readonly KeyPair[]): string[] {
+  const newerKeyCount = skippedPairs.filter(({ then }) => then === undefined).length;
+  const changed = skippedPairs.length - newerKeyCount;
   return [
     ...(changed === 0
       ? []
       : [`${plural(changed, 'key')} with a different value than in the snapshot: --overwrite writes them`]),
-    ...(others === 0 ? [] : [`${plural(others, 'key')} not in the snapshot: --delete-extra deletes them`]),
+    ...(newerKeyCount === 0 ? [] : [`${plural(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
   ];
 }
 
-function formatSkippedLeased(skipped: readonly KeyPair[]): string[] {
-  if (skipped.length === 0) return [];
+function formatSkippedLeased(skippedPairs: readonly KeyPair[]): string[] {
+  if (skippedPairs.length === 0) return [];
   return [
-    `${plural(skipped.length, 'key')} with a lease skipped: a restored lock or service registration may belong to a client that no longer runs. Use --with-leases to restore the leases too, or --make-permanent to write keys that never expire`,
+    `${plural(skippedPairs.length, 'key')} with a lease skipped: a restored lock or service registration may belong to a client that no longer runs. Use --with-leases to restore the leases too, or --make-permanent to write keys that never expire`,
   ];
 }
 
@@ -168,8 +168,8 @@ function leaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
     ];
   }
   const ttls = leased.map(({ then }) => leaseTtl(then!.lease, leases));
-  const [least, most] = [ttls.reduce((a, b) => Math.min(a, b)), ttls.reduce((a, b) => Math.max(a, b))];
-  const seconds = least === most ? `${least}` : `${least} to ${most}`;
+  const [minTtl, maxTtl] = [ttls.reduce((a, b) => Math.min(a, b)), ttls.reduce((a, b) => Math.max(a, b))];
+  const seconds = minTtl === maxTtl ? `${minTtl}` : `${minTtl} to ${maxTtl}`;
   return [
     `${plural(leased.length, 'key')} had a lease, which will be restored. If the lease has expired, it is recreated for ${seconds} seconds; unless a client renews it, etcd then deletes the key`,
   ];
@@ -178,16 +178,16 @@ function leaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
 /** Formats the result of a completed write-back. */
 export function formatOutcome(
   { now, plan, objects }: WriteBackContext,
-  { outcomes, backup, undo }: Done,
+  { outcomes, backup, undo }: WriteBackResult,
 ): string {
-  const filterByOutcome = (wanted: WriteOutcome): KeyPair[] =>
-    [...outcomes].filter(([, outcome]) => outcome === wanted).map(([pair]) => pair);
-  const [written, tooLarge] = [filterByOutcome('written'), filterByOutcome('too large')];
+  const filterByOutcome = (requiredOutcome: WriteOutcome): KeyPair[] =>
+    [...outcomes].filter(([, outcome]) => outcome === requiredOutcome).map(([pair]) => pair);
+  const [writtenPairs, tooLarge] = [filterByOutcome('written'), filterByOutcome('too large')];
   const changed = [...plan.changed, ...filterByOutcome('changed')];
   const count = (change: Change): string =>
-    formatCount(written.filter((pair) => classifyChange(pair) === change).length);
+    formatCount(writtenPairs.filter((pair) => classifyChange(pair) === change).length);
   return [
-    `${plural(written.length, 'key')} written into the cluster ${now.clusterId}: ${count('make')} created, ${count('overwrite')} overwritten, ${count('delete')} deleted`,
+    `${plural(writtenPairs.length, 'key')} written into the cluster ${now.clusterId}: ${count('make')} created, ${count('overwrite')} overwritten, ${count('delete')} deleted`,
     ...formatSkippedLeased(plan.skippedLeased),
     ...formatUnwritten(
       changed,
@@ -209,14 +209,14 @@ export function formatOutcome(
   ].join('\n');
 }
 
-function formatUnwritten(pairs: readonly KeyPair[], why: string, advice: string): string[] {
+function formatUnwritten(pairs: readonly KeyPair[], reason: string, advice: string): string[] {
   if (pairs.length === 0) return [];
   const keys = pairs.slice(0, MAX_LINES).map(({ latin1 }) => `  ${formatKey(latin1)}`);
-  const more = pairs.length - keys.length;
+  const omittedCount = pairs.length - keys.length;
   return [
-    `${plural(pairs.length, 'key')} ${why}:`,
+    `${plural(pairs.length, 'key')} ${reason}:`,
     ...keys,
-    ...(more === 0 ? [] : [`  and ${formatCount(more)} more`]),
+    ...(omittedCount === 0 ? [] : [`  and ${formatCount(omittedCount)} more`]),
     advice,
   ];
 }
@@ -229,19 +229,19 @@ export function formatInterruption(
   outcomes: Outcomes,
   { goOn, undo }: { readonly goOn: string; readonly undo: string },
 ): string {
-  const all = [...outcomes.values()];
-  const written = all.filter((outcome) => outcome === 'written').length;
-  const unknown = all.filter((outcome) => outcome === 'not known').length;
-  const doubt = unknown === 0 ? '' : `; the outcome for ${plural(unknown, 'key')} is unknown`;
-  const undoHint = written + unknown === 0 ? [] : [`To undo:\n  ${undo}`];
+  const allOutcomes = [...outcomes.values()];
+  const writtenCount = allOutcomes.filter((outcome) => outcome === 'written').length;
+  const unknown = allOutcomes.filter((outcome) => outcome === 'not known').length;
+  const unknownSuffix = unknown === 0 ? '' : `; the outcome for ${plural(unknown, 'key')} is unknown`;
+  const undoHint = writtenCount + unknown === 0 ? [] : [`To undo:\n  ${undo}`];
   return [
-    `${formatCount(written)} of ${plural(writes.length, 'key')} were written${doubt}. To resume:\n  ${goOn}`,
+    `${formatCount(writtenCount)} of ${plural(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${goOn}`,
     ...undoHint,
   ].join('\n');
 }
 
 /** Returns the `--json` result. Fields may be added but never removed. */
-export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, done?: Done) {
+export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, result?: WriteBackResult) {
   return {
     snapshot: summary.id,
     cluster: summary.cluster,
@@ -251,7 +251,7 @@ export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, 
       ...toTextOrBase64Field('key', pair.latin1),
       change: classifyChange(pair),
       ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.now!.lease) }),
-      outcome: done?.outcomes.get(pair) ?? null,
+      outcome: result?.outcomes.get(pair) ?? null,
     })),
     left: plan.left.map(({ latin1, then: before }) => ({
       ...toTextOrBase64Field('key', latin1),
@@ -260,7 +260,7 @@ export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, 
     skippedLeased: plan.skippedLeased.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
     same: plan.same,
     changed: plan.changed.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
-    backup: done?.backup.id ?? null,
-    undo: done?.undo ?? null,
+    backup: result?.backup.id ?? null,
+    undo: result?.undo ?? null,
   };
 }

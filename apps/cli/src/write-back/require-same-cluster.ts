@@ -10,7 +10,7 @@ interface Compared {
   readonly endpoints: readonly string[];
 }
 
-interface Asked {
+interface ClusterCheckInvocation {
   readonly options: { readonly targetCluster: string | undefined };
   readonly report: Pick<Report, 'note' | 'warnLoudly' | 'warn'>;
 }
@@ -26,7 +26,7 @@ interface Asked {
  */
 export async function requireSameCluster(
   { then, now, summary, endpoints }: Compared,
-  { options, report }: Asked,
+  { options, report }: ClusterCheckInvocation,
 ): Promise<void> {
   const { id, cluster, etcd } = summary;
   const at = `the cluster at ${endpoints.join(', ')} (id ${now.clusterId})`;
@@ -69,14 +69,14 @@ export async function requireSameCluster(
  * Checks whether most shared keys have the same create revision, sampling the first block of keys. Undefined
  * if the samples share no key.
  */
-async function compareCreateRevisions(then: KeyView, now: KeyView): Promise<'same' | 'other' | undefined> {
+async function compareCreateRevisions(snapshotView: KeyView, now: KeyView): Promise<'same' | 'other' | undefined> {
   const createRevisions = new Map(
-    (await readFirstEntryBatch(then)).map((entry) => [entry.latin1, entry.createRevision]),
+    (await readFirstEntryBatch(snapshotView)).map((entry) => [entry.latin1, entry.createRevision]),
   );
-  const both = (await readFirstEntryBatch(now)).filter(({ latin1 }) => createRevisions.has(latin1));
-  if (both.length === 0) return undefined;
-  const same = both.filter(({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision);
-  return same.length * 2 > both.length ? 'same' : 'other';
+  const commonEntries = (await readFirstEntryBatch(now)).filter(({ latin1 }) => createRevisions.has(latin1));
+  if (commonEntries.length === 0) return undefined;
+  const unchangedEntries = commonEntries.filter(({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision);
+  return unchangedEntries.length * 2 > commonEntries.length ? 'same' : 'other';
 }
 
 async function readFirstEntryBatch(view: KeyView): Promise<readonly KeyEntry[]> {

@@ -49,7 +49,7 @@ export function resumeCommand(
  * did some of them
  */
 export function undoCommand(
-  { words, arguments: [, ...typed], options }: Pick<WriteBackInvocation, 'words' | 'arguments' | 'options'>,
+  { words, arguments: [, ...selectionArguments], options }: Pick<WriteBackInvocation, 'words' | 'arguments' | 'options'>,
   writes: readonly KeyPair[] | undefined,
   backup: SnapshotSummary,
 ): string {
@@ -58,7 +58,7 @@ export function undoCommand(
     writes !== undefined &&
     writes.length <= MAX_KEYS_IN_COMMAND &&
     !writes.some(({ latin1 }) => latin1.endsWith('/'));
-  const keys = isFew ? writes.map(({ latin1 }) => formatKey(latin1)) : typed;
+  const keys = isFew ? writes.map(({ latin1 }) => formatKey(latin1)) : selectionArguments;
   return shellCommand([
     PROGRAM,
     'write-back',
@@ -80,37 +80,37 @@ function keyArguments(keys: readonly string[]): readonly string[] {
 
 /** Returns the options from the command line as they were typed, except those in `notKept`. */
 function copyTypedOptions(words: readonly string[], notKept: readonly OptionName[]): string[] {
-  const kept: string[] = [];
+  const keptWords: string[] = [];
   const options = Object.entries(writeBackOptions) as [OptionName, (typeof writeBackOptions)[OptionName]][];
   for (let at = 0; at < words.length && words[at] !== '--'; at++) {
     const word = words[at]!;
     const [flag = ''] = word.split('=', 1);
-    const found = options.find(
+    const matchingOption = options.find(
       ([name, { letter, aliases }]) =>
         flag === `-${letter ?? ''}` ||
         [name, ...aliases].map(flagName).some((each) => flag === each || flag === `--no-${each.slice(2)}`),
     );
-    if (found === undefined) continue;
-    const [name, { kind }] = found;
+    if (matchingOption === undefined) continue;
+    const [name, { kind }] = matchingOption;
     const isNextIts = kind !== 'flag' && !word.includes('=');
-    if (!notKept.includes(name)) kept.push(word, ...(isNextIts ? words.slice(at + 1, at + 2) : []));
+    if (!notKept.includes(name)) keptWords.push(word, ...(isNextIts ? words.slice(at + 1, at + 2) : []));
     if (isNextIts) at++;
   }
-  return kept;
+  return keptWords;
 }
 
 /** Explains how to restore Kubernetes objects through the API server instead. */
 export function formatApiServerAdvice(
-  { options, arguments: [, ...typed] }: Pick<WriteBackInvocation, 'options' | 'arguments'>,
+  { options, arguments: [, ...keyArguments] }: Pick<WriteBackInvocation, 'options' | 'arguments'>,
   { then, summary: { id, cluster }, objects }: WriteBackContext,
 ): string {
   const before = objects.filter(({ then }) => then !== undefined);
-  const others = objects.length - before.length;
+  const newObjectCount = objects.length - before.length;
   const isFew = before.length <= MAX_KEYS_IN_COMMAND;
   // Many objects are exported to files, which can be reviewed before they are applied.
   const commands = isFew
     ? [['get', id, ...before.map(({ latin1 }) => formatKey(latin1)), '--manifest']]
-    : typed.map((word, at) => [
+    : keyArguments.map((word, at) => [
         ...['export', id, word, ...(options.prefix === true ? ['--prefix'] : [])],
         ...['--output', `objects-${at + 1}`],
       ]);
@@ -127,7 +127,7 @@ export function formatApiServerAdvice(
   );
   return [
     ...(before.length === 0 ? [] : [['To restore them through the API server:', ...commandLines].join('\n')]),
-    ...(others === 0 ? [] : ['Use `kubectl delete` for the objects that are not in the snapshot.']),
+    ...(newObjectCount === 0 ? [] : ['Use `kubectl delete` for the objects that are not in the snapshot.']),
     `--bypass-api-server writes the keys directly, without validation or admission, for example to restore a whole tenant. ${STOP_FIRST}.`,
   ].join('\n');
 }
