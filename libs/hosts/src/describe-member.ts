@@ -126,7 +126,7 @@ const LOOPBACK = /^https?:\/\/(127\.|localhost[:/]|\[::1\])/;
 /** Lists the URLs at which a client on this host reaches the member, loopback first. */
 function clientUrls(listen: string | undefined, advertised: string | undefined): string[] {
   const urls = [...splitUrls(listen), ...splitUrls(advertised)].map((url) =>
-    WILDCARD_ADDRESSES.reduce((text, [pattern, own]) => text.replace(pattern, own), url),
+    WILDCARD_ADDRESSES.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), url),
   );
   const unique = [...new Set(urls)];
   return [...unique.filter((url) => LOOPBACK.test(url)), ...unique.filter((url) => !LOOPBACK.test(url))];

@@ -23,29 +23,29 @@ export interface GivenHost {
  * one is not among them. If there is no member: `host.no-etcd`, or the first file that could not be read or
  * parsed
  */
-export async function detectEtcdMember(files: HostFiles, given: GivenHost = {}): Promise<FoundHost> {
+export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = {}): Promise<FoundHost> {
   const { used, unused, apiServer, kubeletFolder, problems, ...host } = await scanHost(files);
-  const looked = [...host.looked];
+  const searchedPaths = [...host.looked];
   const warnings: string[] = [];
-  const isWanted = ({ kind }: EtcdStart): boolean => given.kind === undefined || given.kind === kind;
+  const isWanted = ({ kind }: EtcdStart): boolean => givenHost.kind === undefined || givenHost.kind === kind;
 
   let starts = used.filter(isWanted);
   if (starts.length === 0) {
-    starts = (await findMovedEtcdPods(files, kubeletFolder, looked)).filter(isWanted);
-    const moved = starts[0]?.configuredIn;
-    if (moved !== undefined) {
-      warnings.push(`etcd's manifest is at ${moved}, outside the kubelet's folder ${kubeletFolder}.`);
+    starts = (await findMovedEtcdPods(files, kubeletFolder, searchedPaths)).filter(isWanted);
+    const movedManifest = starts[0]?.configuredIn;
+    if (movedManifest !== undefined) {
+      warnings.push(`etcd's manifest is at ${movedManifest}, outside the kubelet's folder ${kubeletFolder}.`);
     }
   }
   if (starts.length === 0) starts = unused.filter(isWanted);
 
-  const start = chooseMemberStart(starts, given.member);
+  const start = chooseMemberStart(starts, givenHost.member);
   if (start === undefined) {
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
     if (problems.length > 0) throw problems[0]!;
-    const elsewhere = apiServer?.etcdServers.join(', ') ?? '';
-    if (elsewhere !== '') warnings.push(`The API server on this host uses the etcd at ${elsewhere}.`);
-    return { member: undefined, looked, missing: [], warnings };
+    const etcdServersText = apiServer?.etcdServers.join(', ') ?? '';
+    if (etcdServersText !== '') warnings.push(`The API server on this host uses the etcd at ${etcdServersText}.`);
+    return { member: undefined, looked: searchedPaths, missing: [], warnings };
   }
   // The manifest of the API server may have been moved away together with etcd's.
   const findApiServerBesideEtcd = async (): Promise<ApiServer | undefined> => {
@@ -58,16 +58,16 @@ export async function detectEtcdMember(files: HostFiles, given: GivenHost = {}):
       [],
     );
   };
-  const described = await describeMember(
+  const describedMember = await describeMember(
     files,
     start,
     start.apiServer ?? apiServer ?? (await findApiServerBesideEtcd()),
   );
   return {
-    ...described,
-    member: { ...described.member, manifestFolder: kubeletFolder },
-    looked,
-    warnings: [...warnings, ...problems.map(({ message }) => message), ...described.warnings],
+    ...describedMember,
+    member: { ...describedMember.member, manifestFolder: kubeletFolder },
+    looked: searchedPaths,
+    warnings: [...warnings, ...problems.map(({ message }) => message), ...describedMember.warnings],
   };
 }
 
@@ -95,31 +95,31 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const folder =
     (await runAndCollectHostError(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
-  const used = [...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? [])];
+  const etcdPods = [...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? [])];
   const unused: EtcdStart[] = [];
-  const looked = [folder];
+  const searchedPaths = [folder];
 
   for (const kind of ['k3s', 'rke2'] as const) {
     const start = await runAndCollectHostError(problems, async () => {
       const settings = await readServerSettings(files, kind);
-      looked.push(settings.folder);
+      searchedPaths.push(settings.folder);
       return findEmbeddedEtcd(files, kind, settings, problems);
     });
-    if (start !== undefined) used.push(start);
+    if (start !== undefined) etcdPods.push(start);
   }
 
   const { services, apiServer } = await findEtcdServices(files, problems);
-  looked.push(...UNIT_FOLDERS);
+  searchedPaths.push(...UNIT_FOLDERS);
   for (const { start, isEnabled } of services) {
     const isUsed = isEnabled || (await hasMemberDataFolder(files, start));
-    (isUsed ? used : unused).push({ ...start, manifests: listEtcdClientManifests(manifests) });
+    (isUsed ? etcdPods : unused).push({ ...start, manifests: listEtcdClientManifests(manifests) });
   }
   return {
-    used,
+    used: etcdPods,
     unused,
     apiServer: (await findApiServerPod(files, manifests, problems)) ?? apiServer,
     kubeletFolder: folder,
-    looked,
+    looked: searchedPaths,
     problems,
   };
 }
@@ -133,24 +133,24 @@ async function hasMemberDataFolder(files: HostFiles, { settings, onHost }: EtcdS
  * Selects the member to use. It never guesses between several, because restoring the wrong one would lose its
  * data.
  */
-function chooseMemberStart(starts: readonly EtcdStart[], named: string | undefined): EtcdStart | undefined {
-  const fitting =
-    named === undefined
+function chooseMemberStart(starts: readonly EtcdStart[], requestedName: string | undefined): EtcdStart | undefined {
+  const matchingStarts =
+    requestedName === undefined
       ? starts
       : starts.filter(({ configuredIn, unit }) =>
-          [configuredIn, unit, unit?.replace(/\.service$/, '')].includes(named),
+          [configuredIn, unit, unit?.replace(/\.service$/, '')].includes(requestedName),
         );
-  if (fitting.length === 0 && starts.length > 0) {
+  if (matchingStarts.length === 0 && starts.length > 0) {
     throw new HostError(
       'host.no-such-member',
-      `No etcd member on this host has the unit or manifest ${named!}.`,
+      `No etcd member on this host has the unit or manifest ${requestedName!}.`,
       {
         advice: `This host has ${starts.map(formatUnitOrSourceFile).join(', ')}.`,
       },
     );
   }
-  if (fitting.length <= 1) return fitting[0];
-  const names = fitting.map(formatUnitOrSourceFile);
+  if (matchingStarts.length <= 1) return matchingStarts[0];
+  const names = matchingStarts.map(formatUnitOrSourceFile);
   throw new HostError('host.several', `Several etcd members run on this host: ${names.join(', ')}.`, {
     advice: `Select one, for example with --member ${names[0]!}.`,
     context: { members: names.join(' ') },

@@ -17,6 +17,6 @@ export function findEtcdContainer(pod: unknown): EtcdContainer | undefined {
     const command = findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables);
     if (command !== undefined) return { name: container.name, settings: parseCommandSettings(command) };
   }
-  const named = containers.find(({ name }) => name === 'etcd');
-  return named && { name: named.name, settings: parseCommandSettings({ ...named, args: named.words }) };
+  const namedContainer = containers.find(({ name }) => name === 'etcd');
+  return namedContainer && { name: namedContainer.name, settings: parseCommandSettings({ ...namedContainer, args: namedContainer.words }) };
 }

@@ -54,8 +54,8 @@ function mergeManifestCopies(starts: readonly EtcdStart[]): EtcdStart[] {
   });
   return [...members.values()].map(([first, ...copies]) => {
     const files = copies.map(({ configuredIn }) => configuredIn);
-    const others = first!.manifests.filter((file) => file !== first!.configuredIn);
-    return { ...first!, manifests: [...others, ...files, first!.configuredIn] };
+    const otherManifests = first!.manifests.filter((file) => file !== first!.configuredIn);
+    return { ...first!, manifests: [...otherManifests, ...files, first!.configuredIn] };
   });
 }
 
@@ -99,19 +99,19 @@ const MANIFEST = /^(etcd|kube-(apiserver|controller-manager|scheduler))[\w.-]*$/
 
 /**
  * Finds members that were stopped by moving their manifest out of the kubelet's folder. Adds the searched
- * folders to `looked`.
+ * folders to `searchedPaths`.
  */
 export async function findMovedEtcdPods(
   files: HostFiles,
   kubeletFolder: string,
-  looked: string[],
+  searchedPaths: string[],
 ): Promise<EtcdStart[]> {
   for (const place of [...MOVED_MANIFEST_FOLDERS, KUBEADM_BACKUP_FOLDER]) {
-    looked.push(place);
+    searchedPaths.push(place);
     const names = await tryListFolder(files, place);
     // The names of kubeadm's folders end in a date, so reversing them puts the newest first.
-    const below = place.startsWith('/etc/') ? names.map((name) => `${place}/${name}`).reverse() : [];
-    for (const folder of [place, ...below]) {
+    const childPaths = place.startsWith('/etc/') ? names.map((name) => `${place}/${name}`).reverse() : [];
+    for (const folder of [place, ...childPaths]) {
       if (folder === kubeletFolder) continue;
       const starts = await findEtcdPods(files, await readMovedManifests(files, folder));
       if (starts.length > 0) return starts;
@@ -139,8 +139,8 @@ async function tryListFolder(files: HostFiles, folder: string): Promise<string[]
 /** Any user can write to /tmp, so only files of root or of the current user are trusted. */
 async function isTrustedFile(files: HostFiles, file: string): Promise<boolean> {
   try {
-    const found = await stat(resolveHostPath(files, file).here);
-    return found.isFile() && [0, process.getuid!()].includes(found.uid);
+    const stats = await stat(resolveHostPath(files, file).here);
+    return stats.isFile() && [0, process.getuid!()].includes(stats.uid);
   } catch {
     return false;
   }

@@ -32,8 +32,8 @@ export async function findEtcdServices(files: HostFiles, problems: HostError[]):
       const start = await parseEtcdService(files, unit, service);
       if (start !== undefined) services.push({ start, isEnabled: unit.isEnabled });
       for (const words of service.commands) {
-        const found = findCommand(/^kube-apiserver$/, words, service.variables);
-        if (found !== undefined) apiServer = describeApiServer([...parseGoFlags(found.args)], (file) => file);
+        const foundCommand = findCommand(/^kube-apiserver$/, words, service.variables);
+        if (foundCommand !== undefined) apiServer = describeApiServer([...parseGoFlags(foundCommand.args)], (file) => file);
       }
     });
   }
@@ -47,7 +47,7 @@ async function parseEtcdService(
 ): Promise<EtcdStart | undefined> {
   const command = service.commands
     .map((words) => findEtcdCommand(words, service.variables))
-    .find((found) => found !== undefined);
+    .find((foundCommand) => foundCommand !== undefined);
   if (command === undefined) return findContainerStart(files, unit, service);
   const toHostPath = (file: string): string => path.posix.resolve(service.folder, file);
   return {

@@ -75,13 +75,13 @@ export function parseConfigFile(text: string, file: string): EtcdSettings {
   const ofPeers = Object.entries(
     (getField(value, 'peer-transport-security') ?? {}) as Record<string, unknown>,
   );
-  const all = {
+  const settings = {
     ...value,
     ...(getField(value, 'client-transport-security') as object | undefined),
     ...Object.fromEntries(ofPeers.map(([key, each]) => [`peer-${key}`, each])),
   };
   return new Map(
-    Object.entries(all).flatMap(([key, each]) => {
+    Object.entries(settings).flatMap(([key, each]) => {
       const text = asString(each);
       return text === undefined ? [] : [[key, text]];
     }),

@@ -49,8 +49,8 @@ export async function findTools(files: HostFiles, dataDir: string | undefined): 
     }
   };
   await searchFolders(files.root, [...listPathFolders(files), ...IMAGE_FOLDERS, ...HOST_FOLDERS], 'host');
-  const running = dataDir === undefined ? [] : await findMemberContainerRoots(files, dataDir);
-  for (const root of running) await searchFolders(root, IMAGE_FOLDERS, 'container');
+  const containerRoots = dataDir === undefined ? [] : await findMemberContainerRoots(files, dataDir);
+  for (const root of containerRoots) await searchFolders(root, IMAGE_FOLDERS, 'container');
   for (const root of await imageLayers(files)) await searchFolders(root, IMAGE_FOLDERS, 'image');
   return [...tools.values()].sort(
     (a, b) =>
@@ -80,9 +80,9 @@ const LAYERS = [
 /** Lists the roots of all unpacked image layers, as paths of this process. */
 async function imageLayers(files: HostFiles): Promise<string[]> {
   const roots: string[] = [];
-  for (const [folder, inside] of LAYERS) {
+  for (const [folder, innerPath] of LAYERS) {
     const names = await listHostFolder(files, folder).catch(() => []);
-    roots.push(...names.map((name) => path.join(resolveHostPath(files, folder).here, name, inside)));
+    roots.push(...names.map((name) => path.join(resolveHostPath(files, folder).here, name, innerPath)));
   }
   return roots;
 }
@@ -97,15 +97,15 @@ async function findMemberContainerRoots(files: HostFiles, dataDir: string): Prom
     resolveHostPath(files, path.posix.join(dataDir, 'member/snap/db')).here,
   );
   if (database === undefined) return [];
-  const seen = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
+  const seenRoots = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
   const roots: string[] = [];
   for (const each of await listProcesses(files)) {
     if ((await readProcessName(each)) !== 'etcd' || !(await hasAnyFileOpen(each, new Set([database]))))
       continue;
     const root = path.join(each.folder, 'root');
-    const own = await readFileIdentity(root);
-    if (!seen.has(own)) roots.push(root);
-    seen.add(own);
+    const rootIdentity = await readFileIdentity(root);
+    if (!seenRoots.has(rootIdentity)) roots.push(root);
+    seenRoots.add(rootIdentity);
   }
   return roots;
 }
@@ -115,8 +115,8 @@ async function findToolsInFolder(root: string, folder: string, from: EtcdTool['f
   const tools: EtcdTool[] = [];
   for (const program of PROGRAMS) {
     if (!names.includes(program)) continue;
-    const found = await inspectProgram({ root }, path.posix.join(folder, program), program);
-    if (found !== undefined) tools.push({ ...found, program, from });
+    const foundProgram = await inspectProgram({ root }, path.posix.join(folder, program), program);
+    if (foundProgram !== undefined) tools.push({ ...foundProgram, program, from });
   }
   return tools;
 }
@@ -140,8 +140,8 @@ export async function installedVersion(files: HostFiles, program: string): Promi
     ? [program]
     : FOLDERS.map((folder) => path.posix.join(folder, program));
   for (const place of places) {
-    const found = await inspectProgram(files, place, 'etcd');
-    if (found !== undefined) return found.version;
+    const foundProgram = await inspectProgram(files, place, 'etcd');
+    if (foundProgram !== undefined) return foundProgram.version;
   }
   return undefined;
 }
@@ -154,18 +154,18 @@ async function inspectProgram(
 ): Promise<Pick<EtcdTool, 'path' | 'version'> | undefined> {
   // Without O_NONBLOCK, opening a named pipe would block.
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-  let here: string;
+  let localPath: string;
   let handle: FileHandle;
   try {
     // Links are resolved inside the given root, as they would be in the container.
-    here = resolveHostPath(files, file).here;
-    handle = await open(here, flags);
+    localPath = resolveHostPath(files, file).here;
+    handle = await open(localPath, flags);
   } catch {
     return undefined;
   }
   try {
     if (!(await isSafeBinary(handle))) return undefined;
-    return { path: here, version: await programVersion(handle, program) };
+    return { path: localPath, version: await programVersion(handle, program) };
   } finally {
     await handle.close();
   }
@@ -186,7 +186,7 @@ async function isSafeBinary(handle: FileHandle): Promise<boolean> {
 }
 
 /** The uid and gid of `nobody`. */
-const NOBODY = 65_534;
+const UNPRIVILEGED_ID = 65_534;
 
 /**
  * Runs a program to get its version, or returns undefined if it cannot run. It may come from any image on the
@@ -200,7 +200,7 @@ async function programVersion(handle: FileHandle, program: EtcdTool['program']):
     env: {},
     cwd: '/',
     timeout: 10_000,
-    ...(process.getuid!() === 0 ? { uid: NOBODY, gid: NOBODY } : {}),
+    ...(process.getuid!() === 0 ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID } : {}),
   });
   const failed = new Promise<string>((resolve) => {
     child.once('error', () => {

@@ -25,29 +25,29 @@ const OTHER_ROLES = ['grpc-proxy', 'gateway', '--version', '-version', '--help']
 
 /** Finds the command that starts an etcd member in these words, if there is one. */
 export function findEtcdCommand(words: readonly string[], variables: Variables): StartedCommand | undefined {
-  const found = findCommand(ETCD, words, variables);
-  return found === undefined || OTHER_ROLES.includes(found.args[0] ?? '') ? undefined : found;
+  const foundCommand = findCommand(ETCD, words, variables);
+  return foundCommand === undefined || OTHER_ROLES.includes(foundCommand.args[0] ?? '') ? undefined : foundCommand;
 }
 
 /** Finds the call of a program in these words, also inside a shell script or after a wrapper. */
 export function findCommand(
-  wanted: RegExp,
+  programPattern: RegExp,
   words: readonly string[],
   variables: Variables,
 ): StartedCommand | undefined {
   if (SHELLS.includes(path.posix.basename(words[0] ?? '')))
-    return findCommandInScript(wanted, words, variables);
-  const at = words.findIndex((word) => wanted.test(path.posix.basename(word)));
+    return findCommandInScript(programPattern, words, variables);
+  const at = words.findIndex((word) => programPattern.test(path.posix.basename(word)));
   const before = words.slice(0, Math.max(at, 0));
   if (at < 0 || !before.every(canPrecedeProgram)) return undefined;
-  const assigned = before.flatMap((word) => {
+  const assignments = before.flatMap((word) => {
     const pair = /^([A-Za-z_]\w*)=(.*)$/s.exec(word);
     return pair === null ? [] : [[pair[1]!, pair[2]!] as const];
   });
   return {
     program: words[at]!,
     args: words.slice(at + 1),
-    variables: new Map([...variables, ...assigned]),
+    variables: new Map([...variables, ...assignments]),
   };
 }
 
@@ -60,16 +60,16 @@ function canPrecedeProgram(word: string): boolean {
 
 /** Searches the script of `sh -c '…'`. The `c` may be combined with other options, as in `bash -ec`. */
 function findCommandInScript(
-  wanted: RegExp,
+  programPattern: RegExp,
   words: readonly string[],
   variables: Variables,
 ): StartedCommand | undefined {
   const option = words.findIndex((word) => /^-\w*c$/.test(word));
   const script = option < 0 ? undefined : words[option + 1];
-  const known = new Map(variables);
-  for (const command of parseShellCommands(script ?? '', known)) {
-    const found = findCommand(wanted, command, known);
-    if (found !== undefined) return found;
+  const scriptVariables = new Map(variables);
+  for (const command of parseShellCommands(script ?? '', scriptVariables)) {
+    const foundCommand = findCommand(programPattern, command, scriptVariables);
+    if (foundCommand !== undefined) return foundCommand;
   }
   return undefined;
 }

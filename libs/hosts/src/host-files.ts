@@ -27,28 +27,28 @@ const MAX_LINKS = 40;
  *
  * @throws NodeJS.ErrnoException `ELOOP`, because an unresolved link could lead outside the host's root
  */
-export function resolveHostPath({ root }: HostFiles, wanted: string): HostPath {
-  const left = splitPath(wanted);
-  let found: string[] = [];
+export function resolveHostPath({ root }: HostFiles, hostPath: string): HostPath {
+  const remainingParts = splitPath(hostPath);
+  let resolvedParts: string[] = [];
   let links = 0;
-  while (left.length > 0) {
-    const part = left.shift()!;
+  while (remainingParts.length > 0) {
+    const part = remainingParts.shift()!;
     if (part === '..') {
-      found.pop();
+      resolvedParts.pop();
       continue;
     }
-    const target = linkTarget(path.join(root, ...found, part));
+    const target = linkTarget(path.join(root, ...resolvedParts, part));
     if (target === undefined) {
-      found.push(part);
+      resolvedParts.push(part);
       continue;
     }
     if (++links > MAX_LINKS) {
-      throw Object.assign(new Error(`too many symbolic links: ${wanted}`), { code: 'ELOOP' });
+      throw Object.assign(new Error(`too many symbolic links: ${hostPath}`), { code: 'ELOOP' });
     }
-    if (target.startsWith('/')) found = [];
-    left.unshift(...splitPath(target));
+    if (target.startsWith('/')) resolvedParts = [];
+    remainingParts.unshift(...splitPath(target));
   }
-  return { onHost: `/${found.join('/')}`, here: path.join(root, ...found) };
+  return { onHost: `/${resolvedParts.join('/')}`, here: path.join(root, ...resolvedParts) };
 }
 
 function splitPath(text: string): string[] {
@@ -78,19 +78,19 @@ const MAX_BYTES = 16 * 1024 * 1024;
  *
  * @throws HostError `host.unreadable`
  */
-export async function readHostText(files: HostFiles, wanted: string): Promise<string | undefined> {
+export async function readHostText(files: HostFiles, hostPath: string): Promise<string | undefined> {
   try {
-    const { here } = resolveHostPath(files, wanted);
-    const found = await stat(here);
+    const { here } = resolveHostPath(files, hostPath);
+    const stats = await stat(here);
     // Reading a pipe or a device could block.
-    if (!found.isFile()) return undefined;
-    if (found.size > MAX_BYTES) throw tooLargeError(wanted);
+    if (!stats.isFile()) return undefined;
+    if (stats.size > MAX_BYTES) throw tooLargeError(hostPath);
     const bytes = await readFile(here);
     // The decoder removes the byte-order mark.
     return new TextDecoder(detectEncoding(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
   } catch (error) {
     if (error instanceof HostError) throw error;
-    rethrowUnlessMissing(error, wanted);
+    rethrowUnlessMissing(error, hostPath);
     return undefined;
   }
 }
@@ -100,19 +100,19 @@ export async function readHostText(files: HostFiles, wanted: string): Promise<st
  *
  * @throws HostError `host.unreadable`
  */
-export async function listHostFolder(files: HostFiles, wanted: string): Promise<string[]> {
+export async function listHostFolder(files: HostFiles, hostPath: string): Promise<string[]> {
   try {
-    return (await readdir(resolveHostPath(files, wanted).here)).sort();
+    return (await readdir(resolveHostPath(files, hostPath).here)).sort();
   } catch (error) {
-    rethrowUnlessMissing(error, wanted);
+    rethrowUnlessMissing(error, hostPath);
     return [];
   }
 }
 
 /** Whether a path exists on the host. An inaccessible path counts as existing. */
-export async function existsOnHost(files: HostFiles, wanted: string): Promise<boolean> {
+export async function existsOnHost(files: HostFiles, hostPath: string): Promise<boolean> {
   try {
-    await stat(resolveHostPath(files, wanted).here);
+    await stat(resolveHostPath(files, hostPath).here);
     return true;
   } catch (error) {
     return !isNotFoundError(error);
@@ -120,15 +120,15 @@ export async function existsOnHost(files: HostFiles, wanted: string): Promise<bo
 }
 
 /** Accepts the error of a missing file, and throws a HostError for any other. */
-function rethrowUnlessMissing(error: unknown, wanted: string): void {
+function rethrowUnlessMissing(error: unknown, hostPath: string): void {
   if (isNotFoundError(error)) return;
   const { code } = error as NodeJS.ErrnoException;
-  throw new HostError('host.unreadable', `${wanted} cannot be read (${code ?? 'unknown error'}).`, {
+  throw new HostError('host.unreadable', `${hostPath} cannot be read (${code ?? 'unknown error'}).`, {
     advice:
       code === 'EACCES' || code === 'EPERM'
         ? 'Run this as root.'
         : 'Make this file readable, or give its settings with options.',
-    context: { path: wanted },
+    context: { path: hostPath },
     cause: error,
   });
 }
@@ -137,13 +137,13 @@ function isNotFoundError(error: unknown): boolean {
   return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
-function tooLargeError(wanted: string): HostError {
+function tooLargeError(hostPath: string): HostError {
   return new HostError(
     'host.unreadable',
-    `${wanted} is larger than 16 MiB, which is too large for a configuration file.`,
+    `${hostPath} is larger than 16 MiB, which is too large for a configuration file.`,
     {
       advice: 'Move it elsewhere, or give its settings with options.',
-      context: { path: wanted },
+      context: { path: hostPath },
     },
   );
 }

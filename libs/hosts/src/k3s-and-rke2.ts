@@ -45,21 +45,21 @@ export async function readServerSettings(
   const service = await readServiceByName(files, SERVICES[kind]);
   const started = service?.commands
     .map((words) => findCommand(new RegExp(kind), words, service.variables))
-    .find((found) => found !== undefined);
+    .find((foundCommand) => foundCommand !== undefined);
   const variable = (name: string): string | undefined =>
     (started ?? service)?.variables.get(`${kind.toUpperCase()}_${name}`) || undefined;
   const words = started?.args ?? [];
-  const given = [...parseGoFlags(words.slice(words.indexOf('server') + 1))];
+  const commandLineFlags = [...parseGoFlags(words.slice(words.indexOf('server') + 1))];
   const config =
-    variable('CONFIG_FILE') ?? findLastFlag(given, 'config', 'c') ?? `/etc/rancher/${kind}/config.yaml`;
-  const all = [...(await readConfigFlags(files, config, malformed)), ...given];
-  const folder = findLastFlag(all, 'data-dir', 'd') ?? variable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
-  const apiServer = all
+    variable('CONFIG_FILE') ?? findLastFlag(commandLineFlags, 'config', 'c') ?? `/etc/rancher/${kind}/config.yaml`;
+  const allFlags = [...(await readConfigFlags(files, config, malformed)), ...commandLineFlags];
+  const folder = findLastFlag(allFlags, 'data-dir', 'd') ?? variable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
+  const apiServer = allFlags
     .filter(([name]) => name === 'kube-apiserver-arg')
     .map(([, value]) => value.replace(/^-*/, '--'));
   return {
     folder: path.posix.resolve('/', folder),
-    datastore: findLastFlag(all, 'datastore-endpoint') ?? variable('DATASTORE_ENDPOINT'),
+    datastore: findLastFlag(allFlags, 'datastore-endpoint') ?? variable('DATASTORE_ENDPOINT'),
     config,
     apiServerReads: describeApiServer([...parseGoFlags(apiServer)], (file) => path.posix.normalize(file))
       .reads,
@@ -79,19 +79,19 @@ async function readConfigFlags(
   config: string,
   malformed: HostError[] | undefined,
 ): Promise<[string, string][]> {
-  const more = (await listHostFolder(files, `${config}.d`)).filter((name) => /\.ya?ml$/i.test(name));
-  const all = new Map<string, readonly unknown[]>();
-  for (const file of [config, ...more.map((name) => `${config}.d/${name}`)]) {
+  const dropInFiles = (await listHostFolder(files, `${config}.d`)).filter((name) => /\.ya?ml$/i.test(name));
+  const valuesByFlag = new Map<string, readonly unknown[]>();
+  for (const file of [config, ...dropInFiles.map((name) => `${config}.d/${name}`)]) {
     const text = (await readHostText(files, file)) ?? '';
     const parse = () => Promise.resolve(parseYamlEntries(text, file));
     const entries = await (malformed === undefined ? parse() : runAndCollectHostError(malformed, parse));
     for (const [key, value] of entries ?? []) {
       const name = key.replace(/\+$/, '');
-      const before = name === key ? [] : (all.get(name) ?? []);
-      all.set(name, [...before, ...(Array.isArray(value) ? asList(value) : [value])]);
+      const before = name === key ? [] : (valuesByFlag.get(name) ?? []);
+      valuesByFlag.set(name, [...before, ...(Array.isArray(value) ? asList(value) : [value])]);
     }
   }
-  return [...all].flatMap(([name, values]) =>
+  return [...valuesByFlag].flatMap(([name, values]) =>
     values.flatMap((value): [string, string][] => {
       const text = asString(value);
       return text === undefined ? [] : [[name, text]];
@@ -112,9 +112,9 @@ export async function findEmbeddedEtcd(
   const server = `${folder}/server`;
   const etcd = `${server}/db/etcd`;
   if (!(await existsOnHost(files, server))) return undefined;
-  const other = await findOtherDatastore(files, kind, { folder, datastore });
-  if (other !== undefined) {
-    problems.push(other);
+  const otherDatastore = await findOtherDatastore(files, kind, { folder, datastore });
+  if (otherDatastore !== undefined) {
+    problems.push(otherDatastore);
     return undefined;
   }
   const manifests = await readManifestFolder(files, `${folder}/agent/pod-manifests`, problems);

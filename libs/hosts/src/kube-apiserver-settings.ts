@@ -28,13 +28,13 @@ export async function findApiServerPod(
   problems: HostError[],
 ): Promise<ApiServer | undefined> {
   for (const container of manifests.flatMap(({ pods }) => pods.flatMap((pod) => pod.containers))) {
-    const found = findCommand(
+    const foundCommand = findCommand(
       /^kube-apiserver$/,
       resolveCommandLine(container, 'kube-apiserver'),
       container.variables,
     );
-    if (found === undefined) continue;
-    const options = [...parseGoFlags(found.args)];
+    if (foundCommand === undefined) continue;
+    const options = [...parseGoFlags(foundCommand.args)];
     const configured = await runAndCollectHostError(problems, () =>
       readOpenshiftOptions(files, options, container.onHost),
     );
@@ -86,8 +86,8 @@ async function readOpenshiftOptions(
   const place = onHost(new Map(options).get('openshift-config') ?? '');
   const text = place === undefined ? undefined : await readHostText(files, place);
   if (place === undefined || text === undefined) return [];
-  const named = getField(parseYaml(text, place)[0], 'apiServerArguments') ?? {};
-  return Object.entries(named).map(([name, values]) => [
+  const apiServerArguments = getField(parseYaml(text, place)[0], 'apiServerArguments') ?? {};
+  return Object.entries(apiServerArguments).map(([name, values]) => [
     name,
     asList(values)
       .flatMap((value) => asString(value) ?? [])

@@ -143,8 +143,8 @@ describe('detectEtcdMember on a kubeadm host', () => {
     const option = {
       '/var/lib/kubelet/kubeadm-flags.env': 'KUBELET_KUBEADM_ARGS="--pod-manifest-path=/srv/pods"\n',
     };
-    for (const told of [configured, option]) {
-      const { member } = await found({ ...others, ...told, [elsewhere]: KUBEADM_ETCD });
+    for (const extraFiles of [configured, option]) {
+      const { member } = await found({ ...others, ...extraFiles, [elsewhere]: KUBEADM_ETCD });
       expect(member).toMatchObject({ configuredIn: elsewhere, manifests: [elsewhere] });
     }
   });

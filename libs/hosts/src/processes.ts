@@ -34,8 +34,8 @@ export async function readProcessName({ folder }: HostProcess): Promise<string> 
  *
  * @returns a description of each process, for messages
  */
-export async function describeProcessesUsing(files: HostFiles, wanted: readonly string[]): Promise<string[]> {
-  const identities = new Set(await Promise.all(wanted.map(readFileIdentity)));
+export async function describeProcessesUsing(files: HostFiles, hostPaths: readonly string[]): Promise<string[]> {
+  const identities = new Set(await Promise.all(hostPaths.map(readFileIdentity)));
   identities.delete(undefined);
   if (identities.size === 0) return [];
   return (await findProcesses(files, (each) => hasAnyFileOpen(each, identities))).map(formatProcess);
@@ -56,8 +56,8 @@ export async function hasAnyFileOpen(
 
 /** Returns the device and inode of a file or folder, or undefined if it is missing. */
 export async function readFileIdentity(file: string): Promise<string | undefined> {
-  const found = await stat(file).catch(() => undefined);
-  return found && `${found.dev}:${found.ino}`;
+  const stats = await stat(file).catch(() => undefined);
+  return stats && `${stats.dev}:${stats.ino}`;
 }
 
 /**
@@ -103,10 +103,10 @@ async function findProcesses(
   files: HostFiles,
   isOne: (process: HostProcess) => Promise<boolean>,
 ): Promise<NamedProcess[]> {
-  const found = await Promise.all(
+  const matchingProcesses = await Promise.all(
     (await listProcesses(files)).map(async (each) =>
       (await isOne(each)) ? [{ pid: each.pid, name: await readProcessName(each) }] : [],
     ),
   );
-  return found.flat();
+  return matchingProcesses.flat();
 }

@@ -72,8 +72,8 @@ export function* parseShellCommands(
 
 /** Applies `NAME=value` and `export NAME=value`. */
 function applyAssignments(words: readonly string[], variables: Map<string, string>): void {
-  const assigned = words[0] === 'export' ? words.slice(1) : words;
-  const pairs = assigned.map((word) => /^([A-Za-z_]\w*)=(.*)$/s.exec(word));
+  const assignments = words[0] === 'export' ? words.slice(1) : words;
+  const pairs = assignments.map((word) => /^([A-Za-z_]\w*)=(.*)$/s.exec(word));
   // Assignments before a command apply only to that command.
   if (pairs.includes(null)) return;
   for (const pair of pairs) variables.set(pair![1]!, pair![2]!);
@@ -109,10 +109,10 @@ function readVariable(script: string, from: number, variables: Variables): { tex
     const end = endOfParentheses(script, from + 1);
     return { text: script.slice(from, end), end };
   }
-  const named = /^\$(?:\{(\w+)\}|(\w+))/.exec(script.slice(from, from + 200));
-  if (named !== null) {
-    const name = named[1] ?? named[2]!;
-    return { text: variables.get(name) ?? `\${${name}}`, end: from + named[0].length };
+  const variableMatch = /^\$(?:\{(\w+)\}|(\w+))/.exec(script.slice(from, from + 200));
+  if (variableMatch !== null) {
+    const name = variableMatch[1] ?? variableMatch[2]!;
+    return { text: variables.get(name) ?? `\${${name}}`, end: from + variableMatch[0].length };
   }
   return { text: '$', end: from + 1 };
 }

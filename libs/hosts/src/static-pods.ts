@@ -125,8 +125,8 @@ function parseVariables(container: unknown): Variables {
 
 /** Expands `$(NAME)` as Kubernetes does: `$$` is a dollar sign, and an unknown name is kept. */
 function expandVariables(text: string, variables: Variables): string {
-  return text.replace(/\$\$|\$\(([\w.-]+)\)/g, (whole, name: string | undefined) =>
-    name === undefined ? '$' : (variables.get(name) ?? whole),
+  return text.replace(/\$\$|\$\(([\w.-]+)\)/g, (matchedText, name: string | undefined) =>
+    name === undefined ? '$' : (variables.get(name) ?? matchedText),
   );
 }
 

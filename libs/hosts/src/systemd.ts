@@ -27,19 +27,19 @@ export interface UnitFile {
 export async function findUnits(files: HostFiles, words: RegExp): Promise<UnitFile[]> {
   const enabled = await enabledUnits(files);
   const units = new Map<string, UnitFile>();
-  const seen = new Set<string>();
+  const seenUnits = new Set<string>();
   for (const folder of UNIT_FOLDERS) {
     for (const entry of await listHostFolder(files, folder)) {
-      if (!entry.endsWith('.service') || seen.has(entry)) continue;
+      if (!entry.endsWith('.service') || seenUnits.has(entry)) continue;
       // A masked unit, which is a link to /dev/null, also hides the units of that name in later folders.
-      seen.add(entry);
+      seenUnits.add(entry);
       const file = path.posix.join(folder, entry);
       const text = await readHostText(files, file);
       if (text === undefined || !(words.test(text) || words.test(entry))) continue;
       // An alias is a link to the unit, so the target's name is used.
       const { onHost } = resolveHostPath(files, file);
-      const own = path.posix.basename(onHost);
-      for (const name of entry.includes('@.') ? enabled.filter(isInstanceOf(entry)) : [own]) {
+      const unitFileName = path.posix.basename(onHost);
+      for (const name of entry.includes('@.') ? enabled.filter(isInstanceOf(entry)) : [unitFileName]) {
         if (units.has(name)) continue;
         const texts = [text, ...(await readDropIns(files, name))];
         units.set(name, { name, file: onHost, texts, isEnabled: enabled.includes(name) });
@@ -66,17 +66,17 @@ function isInstanceOf(template: string): (name: string) => boolean {
 
 async function readDropIns(files: HostFiles, unit: string): Promise<string[]> {
   const names = [unit.replace(/@.*\.service$/, '@.service'), unit];
-  const found = new Map<string, string>();
+  const dropInsByName = new Map<string, string>();
   for (const folder of UNIT_FOLDERS) {
     for (const name of new Set(names)) {
-      const own = path.posix.join(folder, `${name}.d`);
-      if (!(await existsOnHost(files, own))) continue;
-      for (const entry of await listHostFolder(files, own)) {
-        if (entry.endsWith('.conf') && !found.has(entry)) found.set(entry, path.posix.join(own, entry));
+      const dropInFolder = path.posix.join(folder, `${name}.d`);
+      if (!(await existsOnHost(files, dropInFolder))) continue;
+      for (const entry of await listHostFolder(files, dropInFolder)) {
+        if (entry.endsWith('.conf') && !dropInsByName.has(entry)) dropInsByName.set(entry, path.posix.join(dropInFolder, entry));
       }
     }
   }
-  const texts = [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, file]) => readHostText(files, file));
+  const texts = [...dropInsByName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, file]) => readHostText(files, file));
   return (await Promise.all(texts)).filter((text) => text !== undefined);
 }
 
@@ -117,8 +117,8 @@ export async function readService(
     ),
   );
   // `EnvironmentFile=` overrides `Environment=`.
-  for (const named of listSettingValues(settings, 'EnvironmentFile')) {
-    for (const file of await globHostFiles(files, expand(named).replace(/^-/, ''))) {
+  for (const environmentFile of listSettingValues(settings, 'EnvironmentFile')) {
+    for (const file of await globHostFiles(files, expand(environmentFile).replace(/^-/, ''))) {
       for (const [name, value] of parseEnvironmentFile((await readHostText(files, file)) ?? '')) {
         variables.set(name, value);
       }
@@ -162,8 +162,8 @@ function parseExecStart(text: string, variables: Variables): string[] {
   if (signs!.includes('@')) words.splice(1, 1);
   if (signs!.includes(':')) return words;
   return words.flatMap((word) => {
-    const alone = /^\$(\w+)$/.exec(word)?.[1];
-    if (alone !== undefined) return splitWords(variables.get(alone) ?? '');
+    const variableName = /^\$(\w+)$/.exec(word)?.[1];
+    if (variableName !== undefined) return splitWords(variables.get(variableName) ?? '');
     return [
       word.replace(/\$\$|\$\{(\w+)\}/g, (_, name?: string) =>
         name === undefined ? '$' : (variables.get(name) ?? ''),
@@ -174,14 +174,14 @@ function parseExecStart(text: string, variables: Variables): string[] {
 
 /** Returns a function that expands systemd's specifiers, such as `%H`, for this unit. */
 async function createSpecifierExpander(files: HostFiles, unit: string): Promise<(text: string) => string> {
-  const [, full, prefix, instance] = /^(([^@]*)(?:@(.*))?)\.service$/.exec(unit) ?? [];
+  const [, fullName, prefix, instance] = /^(([^@]*)(?:@(.*))?)\.service$/.exec(unit) ?? [];
   const machine = (await readHostText(files, '/etc/machine-id'))?.trim();
   // With a mounted root, this process's hostname may not be the host's.
   const name = files.root === '/' ? hostname() : (await readHostText(files, '/etc/hostname'))?.trim();
   const values: Readonly<Record<string, string | undefined>> = {
     '%': '%',
     n: unit,
-    N: full,
+    N: fullName,
     p: prefix,
     P: prefix,
     i: instance ?? '',
@@ -208,8 +208,8 @@ export async function lookUpAccount(
   group: string | undefined,
 ): Promise<HostMember['owner']> {
   if (user === undefined && group === undefined) return { uid: 0, gid: 0 };
-  const [uid, own] = await readAccountIds(files, '/etc/passwd', user ?? 'root');
-  const [gid] = group === undefined ? [own] : await readAccountIds(files, '/etc/group', group);
+  const [uid, primaryGid] = await readAccountIds(files, '/etc/passwd', user ?? 'root');
+  const [gid] = group === undefined ? [primaryGid] : await readAccountIds(files, '/etc/group', group);
   return uid === undefined || gid === undefined ? undefined : { uid, gid };
 }
 
@@ -217,10 +217,10 @@ export async function lookUpAccount(
 async function readAccountIds(
   files: HostFiles,
   file: string,
-  wanted: string,
+  accountName: string,
 ): Promise<(number | undefined)[]> {
   const lines = ((await readHostText(files, file)) ?? '').split('\n').map((line) => line.split(':'));
-  const fields = lines.find(([name, , id]) => name === wanted || id === wanted);
+  const fields = lines.find(([name, , id]) => name === accountName || id === accountName);
   return [fields?.[2], fields?.[3]].map((id) => (/^\d+$/.test(id ?? '') ? Number(id) : undefined));
 }
 
@@ -270,9 +270,9 @@ function splitWords(text: string): string[] {
 function unquote(text: string): string {
   return text.replace(
     /\\([^])|"((?:\\[^]|[^"\\])*)"?|'((?:\\[^]|[^'\\])*)'?/g,
-    (_, escaped?: string, double?: string, single?: string) =>
+    (_, escaped?: string, double?: string, singleQuoted?: string) =>
       escaped ??
-      (double ?? single ?? '').replace(/\\([^])/g, (_whole, char: string) => ESCAPES[char] ?? char),
+      (double ?? singleQuoted ?? '').replace(/\\([^])/g, (_match, char: string) => ESCAPES[char] ?? char),
   );
 }
 

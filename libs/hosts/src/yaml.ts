@@ -12,14 +12,14 @@ export function parseYaml(text: string, file: string): unknown[] {
 export function parseYamlEntries(text: string, file: string): [string, unknown][] {
   const [entries = []] = convertDocuments(text, file, (document) =>
     (isMap(document.contents) ? document.contents.items : []).flatMap(({ key, value }) => {
-      const plain: unknown = isNode(value) ? value.toJS(document) : value;
+      const plainValue: unknown = isNode(value) ? value.toJS(document) : value;
       // A merge key stands for the entries of one map or of a list of maps.
       if (typeof (key as { value?: unknown } | null)?.value === 'symbol')
-        return [plain]
+        return [plainValue]
           .flat()
           .toReversed()
           .flatMap((map) => Object.entries(map ?? {}));
-      return [[String(key), plain] as [string, unknown]];
+      return [[String(key), plainValue] as [string, unknown]];
     }),
   );
   return entries;
@@ -30,14 +30,14 @@ function convertDocuments<T>(text: string, file: string, convert: (document: Doc
   // Kubernetes and etcd read YAML 1.1 with merge keys.
   const options = { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false };
   // An empty stream is an array as well, without documents.
-  const all = [...parseAllDocuments(text, options)];
-  const error = all.flatMap((document) => document.errors)[0];
+  const documents = [...parseAllDocuments(text, options)];
+  const error = documents.flatMap((document) => document.errors)[0];
   if (error !== undefined) {
     const { line } = lineCounter.linePos(error.pos[0]);
     throw malformedYamlError(file, `line ${line}: ${error.message}`, error);
   }
   try {
-    return all.map(convert);
+    return documents.map(convert);
   } catch (cause) {
     // An unresolved or excessively expanding alias is detected only during conversion.
     throw malformedYamlError(
@@ -48,8 +48,8 @@ function convertDocuments<T>(text: string, file: string, convert: (document: Doc
   }
 }
 
-function malformedYamlError(file: string, why: string, cause: unknown): HostError {
-  return new HostError('host.malformed', `${file} is not valid YAML: ${why}`, {
+function malformedYamlError(file: string, reason: string, cause: unknown): HostError {
+  return new HostError('host.malformed', `${file} is not valid YAML: ${reason}`, {
     advice: 'Correct the file, or replace it with a valid copy.',
     context: { path: file },
     cause,

@@ -9,7 +9,7 @@ import {
 import { formatKey } from './keys/key-text.ts';
 
 /** The part of a snapshot that a user wants to inspect or restore. */
-interface Wanted extends RestorePointChoice {
+interface InspectTarget extends RestorePointChoice {
   /** An etcd key, or a kubectl-style object name. */
   readonly key?: Uint8Array | undefined;
   /** Only keys with this prefix. */
@@ -30,49 +30,49 @@ export type InspectCommands = Partial<
 export function buildInspectCommands(
   { id, cluster }: Pick<SnapshotSummary, 'id' | 'cluster'>,
   store: StoreDescription,
-  { key, prefix, namespace, before, reference = id, ...moment }: Wanted,
+  { key, prefix, namespace, before, reference = id, ...restorePoint }: InspectTarget,
 ): InspectCommands {
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
   const place = [...storeDescriptionArguments(store), '--cluster', cluster];
-  const within = namespace === undefined ? [] : ['-n', namespace];
-  const at = restorePointArguments(moment);
-  const below = prefix === undefined || prefix.length === 0 ? [] : [formatKeyArgument(prefix)];
-  const formatDiffSide = (snapshot: string, then: number | undefined): string =>
-    then === undefined ? snapshot : `${snapshot}@${then}`;
+  const namespaceArguments = namespace === undefined ? [] : ['-n', namespace];
+  const at = restorePointArguments(restorePoint);
+  const prefixArguments = prefix === undefined || prefix.length === 0 ? [] : [formatKeyArgument(prefix)];
+  const formatDiffSide = (snapshot: string, sideRevision: number | undefined): string =>
+    sideRevision === undefined ? snapshot : `${snapshot}@${sideRevision}`;
   return {
-    levels: formatCommand('ls', reference, ...below, ...at, ...place),
+    levels: formatCommand('ls', reference, ...prefixArguments, ...at, ...place),
     export: formatCommand(
       'export',
       reference,
-      ...below,
-      ...within,
+      ...prefixArguments,
+      ...namespaceArguments,
       '--output',
       namespace ?? 'objects',
       ...at,
       ...place,
     ),
     ...(key !== undefined && {
-      value: formatCommand('get', reference, formatKeyArgument(key), ...within, ...at, ...place),
-      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...within, '--manifest', ...at, ...place)} | kubectl apply -f -`,
+      value: formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, ...at, ...place),
+      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, '--manifest', ...at, ...place)} | kubectl apply -f -`,
       versions: formatCommand(
         'get',
         reference,
         formatKeyArgument(key),
-        ...within,
+        ...namespaceArguments,
         '--all-versions',
         ...place,
       ),
-      history: formatCommand('log', formatKeyArgument(key), ...within, ...place),
+      history: formatCommand('log', formatKeyArgument(key), ...namespaceArguments, ...place),
     }),
     // `diff` accepts a time only for the earlier side.
     ...(before !== undefined &&
-      moment.time === undefined && {
+      restorePoint.time === undefined && {
         diff: formatCommand(
           'diff',
           formatDiffSide(before.id, before.revision),
-          formatDiffSide(id, moment.revision),
-          ...(key === undefined ? below : [formatKeyArgument(key)]),
-          ...within,
+          formatDiffSide(id, restorePoint.revision),
+          ...(key === undefined ? prefixArguments : [formatKeyArgument(key)]),
+          ...namespaceArguments,
           ...restorePointArguments({ time: before.time }),
           ...place,
         ),

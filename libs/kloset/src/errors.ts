@@ -94,11 +94,11 @@ export function isObjectError(error: unknown): error is KlosetStoreError | Stora
 
 /** Resolves to undefined on an object error (see {@link isObjectError}) and rethrows all other errors. */
 export async function ignoreObjectError<T>(
-  reading: Promise<T>,
+  pendingRead: Promise<T>,
   signal?: AbortSignal,
 ): Promise<T | undefined> {
   try {
-    return await reading;
+    return await pendingRead;
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     return undefined;

@@ -38,7 +38,7 @@ export class ChangeLogVersions {
     | { readonly snapshot: string; readonly segment: SegmentOutline; readonly times: readonly WriteTime[] }
     | undefined;
   /** The segments in which a version was found, by chunk name. */
-  readonly #found = new Map<string, SegmentOutline>();
+  readonly #outlines = new Map<string, SegmentOutline>();
 
   private constructor(cluster: Cluster, timelines: readonly Timeline[]) {
     this.#cluster = cluster;
@@ -66,12 +66,12 @@ export class ChangeLogVersions {
   /** The cluster, with a storage that also serves the chunks of all versions found so far. */
   get cluster(): Cluster {
     const { store } = this.#cluster;
-    return { ...this.#cluster, store: { ...store, storage: withSegmentChunks(this.#cluster, this.#found) } };
+    return { ...this.#cluster, store: { ...store, storage: withSegmentChunks(this.#cluster, this.#outlines) } };
   }
 
   /** The size of a chunk in which a version was found. */
   chunkSize(digest: string): number | undefined {
-    return this.#found.get(chunkName(this.#cluster.id, digest))?.rows.size;
+    return this.#outlines.get(chunkName(this.#cluster.id, digest))?.rows.size;
   }
 
   /**
@@ -88,15 +88,15 @@ export class ChangeLogVersions {
     signal: AbortSignal | undefined,
   ): Promise<readonly RowEntry[]> {
     const to = next?.compactRevision ?? Infinity;
-    const found: RowEntry[] = [];
+    const versions: RowEntry[] = [];
     for await (const segment of this.segments(since, to, signal)) {
       for (const { row } of rowsOfKey(segment.index, latin1(key))) {
         if (row.main <= segment.after || row.main > segment.to) continue;
-        found.push(new RowEntry(row, segment.head.digest, row.key));
-        this.#found.set(chunkName(this.#cluster.id, segment.head.digest), segment.head);
+        versions.push(new RowEntry(row, segment.head.digest, row.key));
+        this.#outlines.set(chunkName(this.#cluster.id, segment.head.digest), segment.head);
       }
     }
-    return found;
+    return versions;
   }
 
   /**
@@ -115,13 +115,13 @@ export class ChangeLogVersions {
       // The revisions after an unreadable segment cannot be replayed.
       if (chunk === undefined) return;
       const place = { store: ring.store, cluster };
-      const opened = openChunk(
+      const openedChunk = openChunk(
         chunk,
         (epoch) => ring.dataPrivateKey(epoch),
         place,
         chunkName(cluster, head.digest),
       );
-      yield { head, index: opened.index(), after, to: Math.min(revision, reached, head.to) };
+      yield { head, index: openedChunk.index(), after, to: Math.min(revision, reached, head.to) };
       after = head.to;
     }
   }
@@ -139,7 +139,7 @@ export class ChangeLogVersions {
       if (segment === undefined) return undefined;
       this.#decoded = { snapshot: id, segment, times: decodeWriteTimes(segment.writeTimes) };
     }
-    const found = this.#decoded.times.find(([last]) => last >= revision);
-    return found && new Date(found[1]);
+    const timeEntry = this.#decoded.times.find(([last]) => last >= revision);
+    return timeEntry && new Date(timeEntry[1]);
   }
 }

@@ -52,7 +52,7 @@ export interface ChangesOptions extends Pick<CompareOptions, 'prefix' | 'signal'
   /** Also reports changes to events, leases and heartbeats. */
   readonly withNoise?: boolean | undefined;
   /** Called for each noisy key that is skipped, and for each object in which only noisy fields changed. */
-  readonly onNoise?: ((what: 'key' | 'object') => void) | undefined;
+  readonly onNoise?: ((noiseKind: 'key' | 'object') => void) | undefined;
 }
 
 /**
@@ -68,23 +68,23 @@ export async function* changesBetween(
   const prefixes = kubernetesPrefixes(before, after);
   const differences = compareViews(before, after, withoutNoisyKeys(prefixes, options));
   for await (const difference of differences) {
-    const [old, now] = [
+    const [oldValue, now] = [
       decodeFoundValue(difference.before, opener),
       decodeFoundValue(difference.after, opener),
     ];
-    if (!withNoise && isOnlyNoise(old?.content, now?.content)) {
+    if (!withNoise && isOnlyNoise(oldValue?.content, now?.content)) {
       onNoise?.('object');
       continue;
     }
     const key = (difference.before ?? difference.after)!.entry.latin1;
-    const shown = (now ?? old)!.content;
+    const shownContent = (now ?? oldValue)!.content;
     yield {
-      change: old === undefined ? 'added' : now === undefined ? 'removed' : 'changed',
+      change: oldValue === undefined ? 'added' : now === undefined ? 'removed' : 'changed',
       key,
       place: parseObjectKey(key, prefixes),
-      before: old,
+      before: oldValue,
       after: now,
-      lookAfter: shown.is === 'object' ? describeExternalState(shown.object.object) : undefined,
+      lookAfter: shownContent.is === 'object' ? describeExternalState(shownContent.object.object) : undefined,
     };
   }
 }
@@ -124,9 +124,9 @@ function withoutNoisyKeys(
   };
 }
 
-function decodeFoundValue(found: KeyWithValue | undefined, opener: ValueDecryptor): ReadValue | undefined {
+function decodeFoundValue(keyWithValue: KeyWithValue | undefined, opener: ValueDecryptor): ReadValue | undefined {
   return (
-    found && { bytes: found.value, content: decryptAndDecodeValue(found.entry.key, found.value, opener) }
+    keyWithValue && { bytes: keyWithValue.value, content: decryptAndDecodeValue(keyWithValue.entry.key, keyWithValue.value, opener) }
   );
 }
 
@@ -138,22 +138,22 @@ function isOnlyNoise(before: Content | undefined, after: Content | undefined): b
 
 /** Decrypts a value if necessary, and decodes it as a Kubernetes object or as text where possible. */
 export function decryptAndDecodeValue(key: Uint8Array, value: Uint8Array, opener: ValueDecryptor): Content {
-  let opened = value;
+  let plaintext = value;
   try {
-    opened = opener.decrypt(key, value);
+    plaintext = opener.decrypt(key, value);
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;
     return { is: 'bytes', what: error.message };
   }
-  const object = decodeObject(opened);
+  const object = decodeObject(plaintext);
   if (object !== undefined) return { is: 'object', object };
-  const type = readObjectType(opened);
+  const type = readObjectType(plaintext);
   if (type !== undefined && type !== 'encrypted')
     return {
       is: 'bytes',
       what: `It is a ${type.kind} of ${type.apiVersion}, which this version cannot decode.`,
     };
   // Text never contains a zero byte, but binary numbers that happen to be valid UTF-8 often do.
-  const text = opened.includes(0) ? undefined : tryDecodeUtf8(opened);
+  const text = plaintext.includes(0) ? undefined : tryDecodeUtf8(plaintext);
   return text === undefined ? { is: 'bytes', what: undefined } : { is: 'text', text };
 }

@@ -76,8 +76,8 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
       const before = left.current ?? (await left.next());
       const after = right.current ?? (await right.next());
       if (before === undefined && after === undefined) return;
-      const sortsFirst = (one: KeyEntry | undefined, other: KeyEntry | undefined): boolean =>
-        one !== undefined && (other === undefined || one.latin1 <= other.latin1);
+      const sortsFirst = (first: KeyEntry | undefined, second: KeyEntry | undefined): boolean =>
+        first !== undefined && (second === undefined || first.latin1 <= second.latin1);
       const pair = {
         before: sortsFirst(before, after) ? before : undefined,
         after: sortsFirst(after, before) ? after : undefined,
@@ -134,16 +134,16 @@ async function* compareBatch(
   const fitsInMemory =
     pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= bytesAtOnce;
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
-  const left = fitsInMemory ? pairs : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
-  for (let from = 0, to = 0; from < left.length; from = to) {
+  const remainingPairs = fitsInMemory ? pairs : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
+  for (let from = 0, to = 0; from < remainingPairs.length; from = to) {
     for (
       let bytes = 0;
-      to < left.length && (to === from || bytes + estimateBeforeAndAfterValueBytes(left[to]!) <= bytesAtOnce);
+      to < remainingPairs.length && (to === from || bytes + estimateBeforeAndAfterValueBytes(remainingPairs[to]!) <= bytesAtOnce);
       to++
     )
-      bytes += estimateBeforeAndAfterValueBytes(left[to]!);
-    const part = left.slice(from, to);
-    const [old, now] = await Promise.all([
+      bytes += estimateBeforeAndAfterValueBytes(remainingPairs[to]!);
+    const part = remainingPairs.slice(from, to);
+    const [oldValues, now] = await Promise.all([
       loadValues(
         before,
         part.map((pair) => pair.before),
@@ -156,7 +156,7 @@ async function* compareBatch(
       ),
     ]);
     for (let i = 0; i < part.length; i++) {
-      const difference = { before: old[i], after: now[i] };
+      const difference = { before: oldValues[i], after: now[i] };
       if (!hasEqualValues(difference)) yield difference;
     }
   }
@@ -165,8 +165,8 @@ async function* compareBatch(
 /** Estimates the bytes of a pair's values. A live cluster does not report a size until the value is read. */
 function estimateBeforeAndAfterValueBytes({ before, after }: Pair): number {
   const sizes = [before, after].flatMap((entry) => entry?.valueSize ?? []);
-  const known = sizes.filter((size) => !Number.isNaN(size));
-  return sizes.length * (known.length === 0 ? UNKNOWN_BYTES : Math.max(...known));
+  const knownSizes = sizes.filter((size) => !Number.isNaN(size));
+  return sizes.length * (knownSizes.length === 0 ? UNKNOWN_BYTES : Math.max(...knownSizes));
 }
 
 function mayHaveEqualValues({ before, after }: Pair): boolean {
@@ -205,10 +205,10 @@ async function dropKeysWithEqualValueHashes(
     });
     return hashes;
   };
-  const [old, now] = await Promise.all([hashValues(before, 'before'), hashValues(after, 'after')]);
+  const [oldHashes, now] = await Promise.all([hashValues(before, 'before'), hashValues(after, 'after')]);
   return pairs.filter((pair, i) => {
     const [from, to] = [i * HASH_BYTES, (i + 1) * HASH_BYTES];
-    return !mayHaveEqualValues(pair) || old.compare(now, from, to, from, to) !== 0;
+    return !mayHaveEqualValues(pair) || oldHashes.compare(now, from, to, from, to) !== 0;
   });
 }
 

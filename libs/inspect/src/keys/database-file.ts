@@ -107,7 +107,7 @@ export class DatabaseFile {
   async #indexRows(bucket: BoltBucket, signal: AbortSignal | undefined): Promise<RowsIndex> {
     const batch = new RowBatch();
     const classes = new KubernetesRows();
-    const seen = new Set<number>();
+    const seenClasses = new Set<number>();
     const at = { keyStart: 0, keyEnd: 0 };
     const yieldIfDue = createEventLoopYielder(signal);
     let lastRevision = 0;
@@ -128,26 +128,26 @@ export class DatabaseFile {
           throw this.undecodableError('it has a row whose key is not an etcd revision');
         lastRevision = readMainRevision(bytes, start);
         if (findUserKey(bytes, valueStart, end, at))
-          seen.add(classes.classify(bytes, at.keyStart, at.keyEnd, valueStart, end));
+          seenClasses.add(classes.classify(bytes, at.keyStart, at.keyEnd, valueStart, end));
         batch.add(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
       }
       batch.copy(bytes.subarray(first, page!.valueEnd(count - 1)));
       const pause = yieldIfDue();
       if (pause !== undefined) await pause;
     }
-    const prefixes = [...seen].flatMap((number) => classes.classes[number]!.prefix ?? []);
+    const prefixes = [...seenClasses].flatMap((number) => classes.classes[number]!.prefix ?? []);
     return { chunks: batch.finish(), lastRevision, kubernetes: [...new Set(prefixes)].sort() };
   }
 
   /** Reads the values of the entries in file order. */
   read(entries: readonly KeyEntry[], take: ValueCallback, signal: AbortSignal | undefined): Promise<void> {
-    const wanted = entries
+    const sortedEntries = entries
       .map((entry, at) => ({ entry: asRowEntry(entry), at }))
       .sort((a, b) => a.entry.modRevision - b.entry.modRevision || a.entry.sub - b.entry.sub);
     return this.#readConsistently(async () => {
       const source = fileSource(this.#handle.fd, this.#size);
       const fields = emptyFields();
-      for (const { entry, at } of wanted) {
+      for (const { entry, at } of sortedEntries) {
         signal?.throwIfAborted();
         const { id, position, bytes } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
         const page = LeafPage.parse(source.read(position, bytes), id === 0 ? undefined : id);
@@ -171,8 +171,8 @@ export class DatabaseFile {
       );
   }
 
-  undecodableError(why: string): SnapshotOperationError {
-    return new SnapshotOperationError('look.opaque', `cannot read the keys of ${this.#file}: ${why}`, {
+  undecodableError(reason: string): SnapshotOperationError {
+    return new SnapshotOperationError('look.opaque', `cannot read the keys of ${this.#file}: ${reason}`, {
       advice: 'Start an etcd on it and query that instead.',
       context: { file: this.#file },
     });
@@ -224,7 +224,7 @@ type RowsIndex = Pick<FileIndex, 'chunks' | 'lastRevision' | 'kubernetes'>;
 class RowBatch {
   readonly #chunks: IndexedChunk[] = [];
   #bytes = Buffer.allocUnsafe(BATCH_BYTES);
-  #filled = 0;
+  #filledBytes = 0;
   #lengths: number[] = [];
   #tombstones: number[] = [];
   #values = Buffer.allocUnsafe(0);
@@ -236,26 +236,26 @@ class RowBatch {
 
   /** Appends the bytes of all rows that were added since the last call. */
   copy(rows: Uint8Array): void {
-    const needed = this.#filled + rows.length;
-    if (needed > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(needed * 2);
-      this.#bytes.copy(larger, 0, 0, this.#filled);
+    const neededBytes = this.#filledBytes + rows.length;
+    if (neededBytes > this.#bytes.length) {
+      const larger = Buffer.allocUnsafe(neededBytes * 2);
+      this.#bytes.copy(larger, 0, 0, this.#filledBytes);
       this.#bytes = larger;
     }
-    this.#bytes.set(rows, this.#filled);
-    this.#filled = needed;
-    if (needed >= BATCH_BYTES) this.#flush();
+    this.#bytes.set(rows, this.#filledBytes);
+    this.#filledBytes = neededBytes;
+    if (neededBytes >= BATCH_BYTES) this.#flush();
   }
 
   finish(): readonly IndexedChunk[] {
-    if (this.#filled > 0) this.#flush();
+    if (this.#filledBytes > 0) this.#flush();
     return this.#chunks;
   }
 
   #flush(): void {
     const { index } = encodeRowsPayload(
       {
-        bytes: this.#bytes.subarray(0, this.#filled),
+        bytes: this.#bytes.subarray(0, this.#filledBytes),
         lengths: Uint32Array.from(this.#lengths),
         tombstones: Uint8Array.from(this.#tombstones),
       },
@@ -265,7 +265,7 @@ class RowBatch {
       },
     );
     this.#chunks.push({ index, live: undefined });
-    this.#filled = 0;
+    this.#filledBytes = 0;
     this.#lengths = [];
     this.#tombstones = [];
   }

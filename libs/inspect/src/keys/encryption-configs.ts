@@ -12,33 +12,33 @@ const MAX_EARLIER_SNAPSHOTS = 24;
  * those attached to each snapshot. For a snapshot without attachments, such as a manual backup, it uses the
  * nearest earlier snapshot that has some.
  *
- * @param given contents of EncryptionConfiguration files
+ * @param givenFiles contents of EncryptionConfiguration files
  * @throws KubernetesError `encryption-config.bad`; the errors of `readAttachments`
  */
 export async function createValueDecryptor(
   snapshots: OpenedSnapshot | readonly OpenedSnapshot[],
-  given: readonly string[] = [],
+  givenFiles: readonly string[] = [],
   signal?: AbortSignal,
 ): Promise<ValueDecryptor> {
-  const texts = [...given];
-  for (const snapshot of given.length > 0 ? [] : [snapshots].flat()) {
+  const texts = [...givenFiles];
+  for (const snapshot of givenFiles.length > 0 ? [] : [snapshots].flat()) {
     const { kubernetes, attachments } = snapshot.summary;
     if ((kubernetes?.encrypted.length ?? 0) === 0) continue;
-    const attached =
+    const snapshotWithAttachments =
       attachments.length > 0 ? snapshot : await findEarlierSnapshotWithAttachments(snapshot, signal);
-    if (attached === undefined) continue;
-    const files = await readAttachments(attached, signal);
+    if (snapshotWithAttachments === undefined) continue;
+    const files = await readAttachments(snapshotWithAttachments, signal);
     texts.push(...files.flatMap(({ bytes }) => findEncryptionConfigs(decodeText(bytes) ?? '')));
   }
   return createDecryptor(texts);
 }
 
 async function findEarlierSnapshotWithAttachments(
-  { cluster, summary: { id: wanted } }: OpenedSnapshot,
+  { cluster, summary: { id: snapshotId } }: OpenedSnapshot,
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot | undefined> {
   const { snapshots, markers } = await listClusterObjects(cluster, signal);
-  const before = snapshots.filter((id) => id < wanted).sort();
+  const before = snapshots.filter((id) => id < snapshotId).sort();
   for (const id of before.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
     signal?.throwIfAborted();
     try {

@@ -76,8 +76,8 @@ export async function exportObjects(
     async (at, value) => {
       const key = entries[at]!;
       const place = parseObjectKey(key.latin1, view.kubernetes);
-      const opened = place === undefined ? value : tryDecrypt(opener, key, value);
-      const decoded = place === undefined || opened instanceof Error ? undefined : decodeObject(opened);
+      const plaintext = place === undefined ? value : tryDecrypt(opener, key, value);
+      const decoded = place === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
       if (place !== undefined && decoded !== undefined) {
         const { object, kind } = decoded;
         const isMadeAgain =
@@ -100,13 +100,13 @@ export async function exportObjects(
         return;
       }
       if (place !== undefined) {
-        const error = opened instanceof KubernetesError ? opened : undefined;
-        raw.push({ key: formatKey(key.latin1), why: explainUndecodedValue(opened), error });
+        const error = plaintext instanceof KubernetesError ? plaintext : undefined;
+        raw.push({ key: formatKey(key.latin1), why: explainUndecodedValue(plaintext), error });
       }
       files++;
       await write({
         path: rawValuePath(key.latin1),
-        bytes: opened instanceof Error ? value : opened,
+        bytes: plaintext instanceof Error ? value : plaintext,
         key,
         remarks: [],
       });

@@ -23,36 +23,36 @@ export async function* listFolder(
   view: KeyView,
   range: KeyRange = {},
 ): AsyncGenerator<readonly ListingItem[]> {
-  for (let within = range; ;) {
-    const below = listChildren(view, within);
-    const first = await below.next();
+  for (let currentRange = range; ;) {
+    const children = listChildren(view, currentRange);
+    const first = await children.next();
     if (first.done === true) return;
-    const second = await below.next();
+    const second = await children.next();
     const [level] = first.value as readonly [ListingItem];
     const isAlone = second.done === true && first.value.length === 1 && range.after === undefined;
     if (isAlone && level.entry === undefined) {
-      within = { ...range, prefix: Buffer.from(level.latin1, 'latin1') };
+      currentRange = { ...range, prefix: Buffer.from(level.latin1, 'latin1') };
       continue;
     }
     yield first.value;
     if (second.done !== true) yield second.value;
-    yield* below;
+    yield* children;
     return;
   }
 }
 
 async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<readonly ListingItem[]> {
   const start = range.prefix?.length ?? 0;
-  const known = latin1(range.after);
+  const afterKey = latin1(range.after);
   let block: ListingItem[] = [];
-  let below: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
+  let currentFolder: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
   for await (const entries of view.entries(range)) {
     for (const entry of entries) {
       const { latin1: key, valueSize } = entry;
-      if (known.endsWith('/') && key.startsWith(known)) continue;
-      if (below !== undefined && key.startsWith(below.latin1)) {
-        below.keys++;
-        below.bytes += valueSize;
+      if (afterKey.endsWith('/') && key.startsWith(afterKey)) continue;
+      if (currentFolder !== undefined && key.startsWith(currentFolder.latin1)) {
+        currentFolder.keys++;
+        currentFolder.bytes += valueSize;
         continue;
       }
       if (block.length >= BLOCK_LEVELS) {
@@ -61,11 +61,11 @@ async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<rea
       }
       // A leading slash does not form a folder.
       const slash = key.indexOf('/', Math.max(1, start));
-      below = undefined;
+      currentFolder = undefined;
       if (slash < 0) block.push({ latin1: key, keys: 1, bytes: valueSize, entry });
       else
         block.push(
-          (below = { latin1: key.slice(0, slash + 1), keys: 1, bytes: valueSize, entry: undefined }),
+          (currentFolder = { latin1: key.slice(0, slash + 1), keys: 1, bytes: valueSize, entry: undefined }),
         );
     }
   }

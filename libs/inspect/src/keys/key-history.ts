@@ -56,9 +56,9 @@ export async function readKeyHistory(
   const changeLog = await ChangeLogVersions.read(cluster, summaries, signal);
   const sizes = new Map<string, number>();
   const rows = new Map<string, readonly Ranked[]>();
-  const read = (entries: readonly RowEntry[], take: ValueCallback): Promise<void> =>
+  const readEntryValues = (entries: readonly RowEntry[], take: ValueCallback): Promise<void> =>
     readValues(changeLog.cluster, sizes, entries, take, signal);
-  const events = new KeyEventCollector(read, changeLog);
+  const events = new KeyEventCollector(readEntryValues, changeLog);
   const readChangeLogVersions = async (
     since: State,
     next: State | undefined,
@@ -66,12 +66,12 @@ export async function readKeyHistory(
     if (next !== undefined && !mayLackVersions(since, next)) return [];
     const versions = await changeLog.versions(key, since.summary, next?.summary, signal);
     for (const { source } of versions) sizes.set(source, changeLog.chunkSize(source)!);
-    const known = new Set(next?.held.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
-    return versions.filter(({ modRevision, sub }) => !known.has(`${modRevision} ${sub}`));
+    const knownRevisions = new Set(next?.held.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
+    return versions.filter(({ modRevision, sub }) => !knownRevisions.has(`${modRevision} ${sub}`));
   };
   const addEndOfTimeline = async (state: State | undefined): Promise<void> => {
-    const later = state === undefined ? [] : await readChangeLogVersions(state, undefined);
-    if (later.length > 0) await events.add(state!.held, state!.summary, later);
+    const laterVersions = state === undefined ? [] : await readChangeLogVersions(state, undefined);
+    if (laterVersions.length > 0) await events.add(state!.held, state!.summary, laterVersions);
   };
   let last: State | undefined;
   const opaque: string[] = [];
@@ -80,32 +80,32 @@ export async function readKeyHistory(
       opaque.push(summary.id);
       continue;
     }
-    const unread = map.rowChunks.filter(({ digest }) => !rows.has(digest));
-    const found = await mapConcurrently(unread, SECTIONS_AT_ONCE, async (chunk) => {
+    const unreadChunks = map.rowChunks.filter(({ digest }) => !rows.has(digest));
+    const chunkRows = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
       const index = await readKeySection(abortableCluster(cluster, signal), chunk, signal);
       return Array.from(rowsOfKey(index, latin1(key)), ({ row, rank }): Ranked => ({
         entry: new RowEntry(row, chunk.digest, row.key),
         rank,
       }));
     });
-    for (const [at, { digest, objectSize }] of unread.entries()) {
-      rows.set(digest, found[at]!);
+    for (const [at, { digest, objectSize }] of unreadChunks.entries()) {
+      rows.set(digest, chunkRows[at]!);
       sizes.set(digest, objectSize);
     }
-    const held = map.rowChunks
+    const snapshotVersions = map.rowChunks
       .flatMap(({ digest, live }) => rows.get(digest)!.filter(({ rank }) => isLive(live, rank)))
       .map(({ entry }) => entry)
       .sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
     // The key may have been among the rows that this snapshot lost, so its absence does not imply a deletion.
-    if (loss !== undefined && held.length === 0) continue;
-    const now = { held, summary };
+    if (loss !== undefined && snapshotVersions.length === 0) continue;
+    const now = { held: snapshotVersions, summary };
     const previous = last !== undefined && changeLog.isSameTimeline(last.summary, summary) ? last : undefined;
     if (previous === undefined) await addEndOfTimeline(last);
-    await events.add(held, summary, previous && (await readChangeLogVersions(previous, now)));
+    await events.add(snapshotVersions, summary, previous && (await readChangeLogVersions(previous, now)));
     last = now;
   }
   await addEndOfTimeline(last);
-  return { events: events.all, opaque, read };
+  return { events: events.all, opaque, read: readEntryValues };
 }
 
 /** Lists all chunks that `readKeyHistory` may read. */
@@ -130,10 +130,10 @@ export async function* readSnapshotRecords({
   signal,
 }: Snapshots): AsyncGenerator<ResolvedSnapshot> {
   const { markers } = await listClusterObjects(cluster, signal);
-  const reading = abortableCluster(cluster, signal);
-  const read = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
-    resolveSnapshot({ cluster: reading, id, markers }, true);
-  for await (const { result } of mapInOrder(summaries, RECORDS_AT_ONCE, read)) yield result;
+  const abortable = abortableCluster(cluster, signal);
+  const readSnapshot = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
+    resolveSnapshot({ cluster: abortable, id, markers }, true);
+  for await (const { result } of mapInOrder(summaries, RECORDS_AT_ONCE, readSnapshot)) yield result;
 }
 
 interface Ranked {
@@ -158,7 +158,7 @@ function mayLackVersions(before: State, now: State): boolean {
   return next.createRevision !== last.createRevision || next.version !== last.version + 1;
 }
 
-interface Known {
+interface KnownVersion {
   readonly entry: RowEntry;
   /** The number of the timeline in which the revision identifies this version. */
   readonly history: number;
@@ -167,42 +167,42 @@ interface Known {
 /** Builds the list of events by separating each snapshot's new versions from those already seen. */
 class KeyEventCollector {
   readonly all: KeyEvent[] = [];
-  readonly #known = new Map<string, Known[]>();
-  readonly #read: KeyHistory['read'];
+  readonly #knownVersions = new Map<string, KnownVersion[]>();
+  readonly #readValues: KeyHistory['read'];
   readonly #changeLog: ChangeLogVersions;
   #before: SnapshotSummary | undefined;
   #history = 0;
 
-  constructor(read: KeyHistory['read'], changeLog: ChangeLogVersions) {
-    this.#read = read;
+  constructor(readValues: KeyHistory['read'], changeLog: ChangeLogVersions) {
+    this.#readValues = readValues;
     this.#changeLog = changeLog;
   }
 
   /**
-   * @param held all versions in the snapshot, oldest first
-   * @param missed versions since the previous snapshot that only the change log has
+   * @param snapshotVersions all versions in the snapshot, oldest first
+   * @param changeLogVersions versions since the previous snapshot that only the change log has
    */
   async add(
-    held: readonly RowEntry[],
+    snapshotVersions: readonly RowEntry[],
     until: SnapshotSummary,
-    missed: readonly RowEntry[] = [],
+    changeLogVersions: readonly RowEntry[] = [],
   ): Promise<void> {
     const before = this.#before;
     this.#before = until;
     const isSameHistory = before !== undefined && this.#changeLog.isSameTimeline(before, until);
     if (!isSameHistory) this.#history++;
     let now: RowEntry | undefined;
-    const all = [...held, ...missed].sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
-    const onlyInChangeLog = new Set(missed);
-    for (const entry of all) {
+    const allVersions = [...snapshotVersions, ...changeLogVersions].sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
+    const onlyInChangeLog = new Set(changeLogVersions);
+    for (const entry of allVersions) {
       now = await this.#find(entry);
       if (now !== undefined) continue;
       now = entry;
       const isSince = isSameHistory && entry.modRevision > before.revision;
       const after = isSince ? before : undefined;
-      const written = this.#changeLog.writeTime(until, entry.modRevision);
+      const writeTime = this.#changeLog.writeTime(until, entry.modRevision);
       const from = onlyInChangeLog.has(entry) ? before : undefined;
-      this.all.push({ entry, after, until, written, from, isBack: false });
+      this.all.push({ entry, after, until, written: writeTime, from, isBack: false });
     }
     const last = this.all.at(-1);
     if (last === undefined || last.entry === now) return;
@@ -220,20 +220,20 @@ class KeyEventCollector {
   async #find(entry: RowEntry): Promise<RowEntry | undefined> {
     const { modRevision, sub, createRevision, version, valueSize, isDeleted } = entry;
     const name = [modRevision, sub, createRevision, version, valueSize, isDeleted].join();
-    const alike = this.#known.get(name) ?? [];
-    this.#known.set(name, alike);
+    const candidates = this.#knownVersions.get(name) ?? [];
+    this.#knownVersions.set(name, candidates);
     const history = this.#history;
-    const same = alike.find((known) => known.history === history || isSameRow(known.entry, entry));
-    const found = same ?? (await this.#findWithSameValue(alike, entry));
-    if (found?.history !== history) alike.push({ entry: found?.entry ?? entry, history });
-    return found?.entry;
+    const sameVersion = candidates.find((candidate) => candidate.history === history || isSameRow(candidate.entry, entry));
+    const matchingVersion = sameVersion ?? (await this.#findWithSameValue(candidates, entry));
+    if (matchingVersion?.history !== history) candidates.push({ entry: matchingVersion?.entry ?? entry, history });
+    return matchingVersion?.entry;
   }
 
-  async #findWithSameValue(alike: readonly Known[], entry: RowEntry): Promise<Known | undefined> {
-    for (const known of alike) {
+  async #findWithSameValue(candidates: readonly KnownVersion[], entry: RowEntry): Promise<KnownVersion | undefined> {
+    for (const candidate of candidates) {
       const values: Buffer[] = [];
-      await this.#read([known.entry, entry], (at, value) => void (values[at] = Buffer.from(value)));
-      if (values[0]!.equals(values[1]!)) return known;
+      await this.#readValues([candidate.entry, entry], (at, value) => void (values[at] = Buffer.from(value)));
+      if (values[0]!.equals(values[1]!)) return candidate;
     }
     return undefined;
   }

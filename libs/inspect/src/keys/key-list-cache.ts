@@ -91,9 +91,9 @@ export async function* cacheKeys(
     return;
   }
   const blocks = new KeyBlockBuilder(map.rowChunks);
-  for await (const some of entries) {
-    blocks.add(some);
-    yield some;
+  for await (const blockEntries of entries) {
+    blocks.add(blockEntries);
+    yield blockEntries;
   }
   const list = serialize(blocks.finish());
   await cacheKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks), list);
@@ -124,25 +124,25 @@ class CachedKeys {
       const next = this.#blocks[at + 1];
       if (next !== undefined && next.first <= from) continue;
       const isWhole = block.first >= from && (to === undefined || (next !== undefined && next.first <= to));
-      for (const some of this.#unpack(block)) {
-        const wanted = isWhole
-          ? some
-          : some.filter(({ latin1 }) => latin1 >= from && (to === undefined || latin1 < to));
-        if (wanted.length > 0) yield wanted;
+      for (const blockEntries of this.#unpack(block)) {
+        const entriesInRange = isWhole
+          ? blockEntries
+          : blockEntries.filter(({ latin1 }) => latin1 >= from && (to === undefined || latin1 < to));
+        if (entriesInRange.length > 0) yield entriesInRange;
       }
       await yieldIfDue();
     }
   }
 
   *#unpack({ keys, size, packed }: Block): Generator<readonly RowEntry[]> {
-    const plain = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
-    const columns = createColumnViews(plain.byteOffset === 0 ? plain.buffer : new Uint8Array(plain).buffer);
+    const uncompressed = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
+    const columns = createColumnViews(uncompressed.byteOffset === 0 ? uncompressed.buffer : new Uint8Array(uncompressed).buffer);
     let start = 0;
     for (let from = 0; from < keys; from += ENTRIES_AT_ONCE) {
       const entries: RowEntry[] = [];
       const to = Math.min(keys, from + ENTRIES_AT_ONCE);
       const textStart = start;
-      const text = plain.toString('latin1', NUMBER_BYTES + start, NUMBER_BYTES + columns.end[to - 1]!);
+      const text = uncompressed.toString('latin1', NUMBER_BYTES + start, NUMBER_BYTES + columns.end[to - 1]!);
       for (let i = from; i < to; i++) {
         const end = columns.end[i]!;
         const valueStart = columns.valueStart[i]!;
@@ -167,8 +167,8 @@ class CachedKeys {
 
 /** Converts a number to a small integer if it fits, because V8 allocates an object for any other number. */
 function toSmallInteger(number: number): number {
-  const whole = number | 0;
-  return whole === number ? whole : number;
+  const integer = number | 0;
+  return integer === number ? integer : number;
 }
 
 function joinLeaseId(high: number, low: number): bigint {
@@ -213,11 +213,11 @@ class KeyBlockBuilder {
   #pack(): void {
     const keys = this.#keys.length;
     const text = Buffer.from(this.#keys.join(''), 'latin1');
-    const plain = Buffer.concat([this.#numbers, text]);
+    const uncompressed = Buffer.concat([this.#numbers, text]);
     const level = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
     // Create a separate string: a slice would keep the whole text in memory.
     const first = text.toString('latin1', 0, this.#columns.end[0]);
-    this.#blocks.push({ first, keys, size: plain.length, packed: zstdCompressSync(plain, level) });
+    this.#blocks.push({ first, keys, size: uncompressed.length, packed: zstdCompressSync(uncompressed, level) });
     this.#keys = [];
     this.#end = 0;
   }

@@ -1,10 +1,10 @@
 import { type KeyEntry, type KeyVersion } from './key-view.ts';
 import { type ListingItem } from './folder-listing.ts';
 
-const PLAIN = /^[ -[\]-~]*$/;
+const PLAIN_ASCII = /^[ -[\]-~]*$/;
 
 /** Control characters, line separators and invisible characters. */
-const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cn}\p{Co}]/gu;
+const INVISIBLE_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cn}\p{Co}]/gu;
 
 const ESCAPE = /\\x([0-9a-f]{2})/gi;
 
@@ -18,11 +18,11 @@ const LOOKS_ESCAPED = /\\(?=x[0-9a-f]{2})/gi;
  * @param latin1 the key, one character per byte
  */
 export function formatKey(latin1: string): string {
-  if (PLAIN.test(latin1)) return latin1;
+  if (PLAIN_ASCII.test(latin1)) return latin1;
   const text = tryDecodeUtf8(latin1);
   if (text === undefined) return latin1.replace(LOOKS_ESCAPED, '\\x5c').replace(/[^ -~]/g, escapedBytes);
-  return text.replace(LOOKS_ESCAPED, '\\x5c').replace(HIDDEN, (hidden) => {
-    return escapedBytes(Buffer.from(hidden).toString('latin1'));
+  return text.replace(LOOKS_ESCAPED, '\\x5c').replace(INVISIBLE_CHARACTERS, (character) => {
+    return escapedBytes(Buffer.from(character).toString('latin1'));
   });
 }
 

@@ -75,8 +75,8 @@ const LAST = '\xff';
 /** Converts a range to Latin-1 bounds: `from` is inclusive and `to` is exclusive. */
 export function toKeyBounds({ prefix, after }: Pick<KeyRange, 'prefix' | 'after'>): KeyBounds {
   const start = latin1(prefix);
-  const behind = after === undefined ? '' : `${latin1(after)}\0`;
-  const from = behind > start ? behind : start;
+  const afterKey = after === undefined ? '' : `${latin1(after)}\0`;
+  const from = afterKey > start ? afterKey : start;
   const to = prefixRangeEnd(start);
   return to === undefined ? { from } : { from, to };
 }

@@ -35,15 +35,15 @@ export async function missingKeyError(
   words: string,
   { typed, places, namespace }: Sought & { readonly typed: Uint8Array },
 ): Promise<SnapshotOperationError> {
-  const inside = formatNamespaceSuffix(places, view.kubernetes);
-  const what = `there is no ${words}${inside} in ${view.title}, at revision ${view.revision}`;
+  const namespaceSuffix = formatNamespaceSuffix(places, view.kubernetes);
+  const message = `there is no ${words}${namespaceSuffix} in ${view.title}, at revision ${view.revision}`;
   for (const key of [typed, ...places.filter((place) => !place.endsWith('/')).map(parseKey)]) {
     const versions = await view.versions(key);
     const now = versions.findLast(({ modRevision }) => modRevision <= view.revision);
     if (now?.isDeleted === true) {
       const { modRevision: deleted } = now;
       const isHeld = versions.some((each) => each.modRevision < deleted && !each.isDeleted);
-      return noSuchKeyError(`${what}: it was deleted at revision ${deleted}`, [
+      return noSuchKeyError(`${message}: it was deleted at revision ${deleted}`, [
         isHeld
           ? `Add --revision ${deleted - 1} to get its last version.`
           : adviseOlderSnapshots(words, namespace),
@@ -51,24 +51,24 @@ export async function missingKeyError(
     }
     if (versions.length > 0) {
       const [{ modRevision }] = versions as [KeyVersion];
-      return noSuchKeyError(`${what}: it was created at revision ${modRevision}`, [LS]);
+      return noSuchKeyError(`${message}: it was created at revision ${modRevision}`, [LS]);
     }
   }
-  const others = await findNamespacesWithName([view], places);
-  if (others.length > 0) return noSuchKeyError(what, [adviseOtherNamespaces(others)]);
+  const otherNamespaces = await findNamespacesWithName([view], places);
+  if (otherNamespaces.length > 0) return noSuchKeyError(message, [adviseOtherNamespaces(otherNamespaces)]);
   if (await isFolder(view, typed)) {
-    return noSuchKeyError(what, [
+    return noSuchKeyError(message, [
       'It is a prefix of other keys. List them with `etcd-kloset ls`, or save them with `etcd-kloset export`.',
     ]);
   }
   if (places.length > 0) {
     const isOne = places.some((place) => !place.endsWith('/'));
-    return noSuchKeyError(what, [
+    return noSuchKeyError(message, [
       'Search for it with `etcd-kloset find`.',
       ...(isOne ? [adviseOlderSnapshots(words, namespace)] : []),
     ]);
   }
-  return noSuchKeyError(what, [
+  return noSuchKeyError(message, [
     ...unknownResourceHint(view, words),
     LS,
     adviseOlderSnapshots(words, namespace),
@@ -88,16 +88,16 @@ export async function emptyRangeError(
   const [view] = views as [KeyView];
   const where = views.length > 1 ? 'on either side' : `in ${view.title}, at revision ${view.revision}`;
   const prefixes = views.flatMap(({ kubernetes }) => kubernetes);
-  const inside =
+  const namespaceSuffix =
     namespace === undefined ? formatNamespaceSuffix(places, prefixes) : ` in namespace ${namespace}`;
-  const what = `there is ${words === undefined ? 'nothing' : `no ${words}`}${inside} ${where}`;
-  const others = await findNamespacesWithName(views, places);
-  if (others.length > 0) return noSuchKeyError(what, [adviseOtherNamespaces(others)]);
+  const message = `there is ${words === undefined ? 'nothing' : `no ${words}`}${namespaceSuffix} ${where}`;
+  const otherNamespaces = await findNamespacesWithName(views, places);
+  if (otherNamespaces.length > 0) return noSuchKeyError(message, [adviseOtherNamespaces(otherNamespaces)]);
   for (const each of views) {
     const before = await findRevisionBeforeDeletion(each, isMeant, namespace);
     if (before === undefined) continue;
     const { revision } = before;
-    return noSuchKeyError(`${what}: its deletion began at revision ${revision + 1}`, [
+    return noSuchKeyError(`${message}: its deletion began at revision ${revision + 1}`, [
       views.length === 1
         ? `Add --revision ${revision} to get the state before the deletion.`
         : `Append @${revision} to the argument for ${each.title} to compare its state before the deletion.`,
@@ -106,13 +106,13 @@ export async function emptyRangeError(
   if (namespace !== undefined) {
     const [prefix] = prefixes;
     if (prefix !== undefined && words === undefined) {
-      return noSuchKeyError(what, [
+      return noSuchKeyError(message, [
         `\`etcd-kloset ls SNAPSHOT ${prefix}namespaces\` lists the namespaces, and \`etcd-kloset log namespace/${namespace}\` shows the history of this one.`,
       ]);
     }
   }
   const unknown = words === undefined || places.length > 0 ? [] : unknownResourceHint(view, words);
-  return noSuchKeyError(what, [...unknown, LS, '`etcd-kloset log` shows the history of a key.']);
+  return noSuchKeyError(message, [...unknown, LS, '`etcd-kloset log` shows the history of a key.']);
 }
 
 const MAX_NAMESPACES = 5;
@@ -122,7 +122,7 @@ async function findNamespacesWithName(
   views: readonly KeyView[],
   places: readonly string[],
 ): Promise<readonly string[]> {
-  const found = new Set<string>();
+  const namespaces = new Set<string>();
   for (const view of views) {
     for (const place of places) {
       const { namespace, name } = parseObjectKey(place, view.kubernetes) ?? {};
@@ -130,20 +130,20 @@ async function findNamespacesWithName(
       const folder = place.slice(0, -`${namespace}/${name}`.length);
       for await (const block of view.entries({ prefix: Buffer.from(folder) }))
         for (const { latin1: key } of block) {
-          const [other, its, ...more] = key.slice(folder.length).split('/');
-          if (its === name && more.length === 0) found.add(other!);
+          const [keyNamespace, keyName, ...extraParts] = key.slice(folder.length).split('/');
+          if (keyName === name && extraParts.length === 0) namespaces.add(keyNamespace!);
         }
     }
   }
-  return [...found];
+  return [...namespaces];
 }
 
 function adviseOtherNamespaces(namespaces: readonly string[]): string {
   const [first] = namespaces as [string];
   if (namespaces.length === 1) return `It is in namespace ${first}: add --namespace ${first}.`;
-  const some = namespaces.slice(0, MAX_NAMESPACES).join(', ');
-  const more = namespaces.length - MAX_NAMESPACES;
-  return `It exists in several namespaces. Choose one with --namespace: ${some}${more > 0 ? ` and ${more} more` : ''}.`;
+  const shownNames = namespaces.slice(0, MAX_NAMESPACES).join(', ');
+  const omittedCount = namespaces.length - MAX_NAMESPACES;
+  return `It exists in several namespaces. Choose one with --namespace: ${shownNames}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}.`;
 }
 
 async function isFolder(view: KeyView, key: Uint8Array): Promise<boolean> {
@@ -187,19 +187,19 @@ export async function findRevisionBeforeDeletion(
   isMeant: (latin1: string) => boolean,
   namespace?: string,
 ): Promise<BeforeDeletion | undefined> {
-  const whole = namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
-  const last = whole ?? view.revision;
+  const revisionBeforeTermination = namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
+  const last = revisionBeforeTermination ?? view.revision;
   const deleted = (await view.deleted?.(createDataKeyFilter(view, isMeant))) ?? [];
-  const gone = namespace === undefined ? deleted : await omitAutoRecreatedObjects(view, deleted);
+  const deletedKeys = namespace === undefined ? deleted : await omitAutoRecreatedObjects(view, deleted);
   const countKeysAliveAt = (revision: number): number =>
-    gone.filter(({ entry, at }) => entry.createRevision <= revision && revision < at).length;
-  const fullest = findRevisionWithMostKeys(last, gone);
+    deletedKeys.filter(({ entry, at }) => entry.createRevision <= revision && revision < at).length;
+  const fullest = findRevisionWithMostKeys(last, deletedKeys);
   const objects = countKeysAliveAt(last);
   // Individual objects are deleted every day, so prefer the newer revision while it has more than half of
   // them.
-  if (whole !== undefined && (fullest === undefined || objects * 2 > fullest.objects))
-    return { revision: whole, objects, isOfNamespace: true };
-  return fullest && { ...fullest, isOfNamespace: whole !== undefined };
+  if (revisionBeforeTermination !== undefined && (fullest === undefined || objects * 2 > fullest.objects))
+    return { revision: revisionBeforeTermination, objects, isOfNamespace: true };
+  return fullest && { ...fullest, isOfNamespace: revisionBeforeTermination !== undefined };
 }
 
 /** Excludes noise and the Namespace object: an empty namespace does not count as lost data. */
@@ -218,27 +218,27 @@ async function omitAutoRecreatedObjects(
   view: KeyView,
   deleted: readonly DeletedKey[],
 ): Promise<readonly DeletedKey[]> {
-  const gone: DeletedKey[] = [];
+  const deletedKeys: DeletedKey[] = [];
   const entries = deleted.map(({ entry }) => entry);
   try {
     await view.read(entries, (at, value) => {
       const object = decodeObject(value)?.object;
-      if (object === undefined || findRecreator(object) === undefined) gone.push(deleted[at]!);
+      if (object === undefined || findRecreator(object) === undefined) deletedKeys.push(deleted[at]!);
     });
   } catch (error) {
     // A hint does not justify a retrieval from cold storage.
     if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
     return deleted;
   }
-  return gone;
+  return deletedKeys;
 }
 
 /** Finds the last revision at which the largest number of the deleted keys existed. */
 function findRevisionWithMostKeys(
   last: number,
-  gone: readonly DeletedKey[],
+  deletedKeys: readonly DeletedKey[],
 ): Pick<BeforeDeletion, 'revision' | 'objects'> | undefined {
-  const changes = gone
+  const changes = deletedKeys
     .flatMap(({ entry, at }) => [
       { at: entry.createRevision, by: 1 },
       { at, by: -1 },

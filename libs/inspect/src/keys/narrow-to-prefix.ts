@@ -25,7 +25,7 @@ export async function narrowToPrefix(
   const { cluster, summary, map, whole = snapshot } = snapshot;
   if (summary.encoding !== 'rows')
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
-  const uses = createEmptyLiveRowTrackers(map.rowChunks);
+  const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   const live = new LiveKeys();
   let total = 0;
   /** The revision of the first deletion after the last write. */
@@ -42,7 +42,7 @@ export async function narrowToPrefix(
         return;
       }
       if (!startsWith(key, 0, key.length, prefix)) return;
-      markLive(uses[chunk]!, row, rows.size(row));
+      markLive(rowTrackers[chunk]!, row, rows.size(row));
       live.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), 0);
       deletedFrom = rows.isTombstone(row) ? deletedFrom || rows.main(row) : 0;
       total++;
@@ -54,14 +54,14 @@ export async function narrowToPrefix(
   return {
     ...snapshot,
     summary: { ...summary, rows: { ...summary.rows, total } },
-    map: { ...map, rowChunks: uses.filter(({ rows }) => rows > 0).map(withLiveMap) },
+    map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
     whole: { summary: whole.summary, map: whole.map },
     below: { prefix, keys },
   };
 }
 
-function opaqueSnapshotError(id: string, why: string): SnapshotOperationError {
-  return new SnapshotOperationError('restore.opaque', `cannot select keys from snapshot ${id}: ${why}`, {
+function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError {
+  return new SnapshotOperationError('restore.opaque', `cannot select keys from snapshot ${id}: ${reason}`, {
     advice: 'Restore the whole snapshot, and copy the keys with `etcdctl make-mirror --prefix`.',
     context: { snapshot: id },
   });

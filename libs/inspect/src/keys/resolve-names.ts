@@ -28,8 +28,8 @@ export async function findEntriesByName(
   namespace?: string,
 ): Promise<readonly KeyEntry[]> {
   const find = async (key: Uint8Array): Promise<readonly KeyEntry[]> => {
-    const found = await findEntry(view, key);
-    return found === undefined ? [] : [found];
+    const entry = await findEntry(view, key);
+    return entry === undefined ? [] : [entry];
   };
   return resolveName(view, words, namespace, {
     find,
@@ -59,8 +59,8 @@ export async function expandKindAndNames(
 ): Promise<readonly string[]> {
   const [kind, ...names] = words;
   if (kind === undefined || names.length === 0 || words.some((word) => word.includes('/'))) return words;
-  let defined: Promise<readonly Resource[]> | undefined;
-  const options = { prefixes: view.kubernetes, defined: () => (defined ??= readCustomResources(view)) };
+  let customResources: Promise<readonly Resource[]> | undefined;
+  const options = { prefixes: view.kubernetes, defined: () => (customResources ??= readCustomResources(view)) };
   const isKind = async (word: string): Promise<boolean> =>
     (await candidateKeysForName(word, options)).length > 0;
   if ((await findEntry(view, parseKey(kind))) !== undefined || !(await isKind(kind))) return words;
@@ -74,19 +74,19 @@ async function resolveName<Found extends KeyEntry>(
   namespace: string | undefined,
   { find, findBelow }: Record<'find' | 'findBelow', (key: Uint8Array) => Promise<readonly Found[]>>,
 ): Promise<readonly Found[]> {
-  const typed = parseKey(words);
-  const exact = await find(typed);
-  if (exact.length > 0) return exact;
+  const literalKey = parseKey(words);
+  const exactMatches = await find(literalKey);
+  if (exactMatches.length > 0) return exactMatches;
   const places = await candidateKeysForName(words, {
     namespace,
     prefixes: view.kubernetes,
     defined: () => readCustomResources(view),
   });
   for (const place of places) {
-    const found = await (place.endsWith('/') ? findBelow : find)(Buffer.from(place));
-    if (found.length > 0) return found;
+    const matches = await (place.endsWith('/') ? findBelow : find)(Buffer.from(place));
+    if (matches.length > 0) return matches;
   }
-  throw await missingKeyError(view, words, { typed, places, namespace });
+  throw await missingKeyError(view, words, { typed: literalKey, places, namespace });
 }
 
 export async function findEntry(view: KeyView, key: Uint8Array): Promise<KeyEntry | undefined> {
@@ -99,9 +99,9 @@ export async function listEntriesWithPrefix(
   prefix: Uint8Array | undefined,
   signal?: AbortSignal,
 ): Promise<KeyEntry[]> {
-  const all: KeyEntry[] = [];
-  for await (const block of view.entries({ prefix, signal })) for (const entry of block) all.push(entry);
-  return all;
+  const allEntries: KeyEntry[] = [];
+  for await (const block of view.entries({ prefix, signal })) for (const entry of block) allEntries.push(entry);
+  return allEntries;
 }
 
 type NamedRange = Pick<CompareOptions, 'prefix' | 'isWanted'>;
@@ -126,9 +126,9 @@ export async function resolveKeyRange(
   const ranges: NamedRange[] = [];
   if (words === undefined) ranges.push({ isWanted });
   else {
-    const typed = parseKey(words);
-    if (!isPrefix) ranges.push({ prefix: Buffer.concat([typed, Buffer.from('/')]), isWanted });
-    ranges.push({ prefix: typed, isWanted });
+    const literalKey = parseKey(words);
+    if (!isPrefix) ranges.push({ prefix: Buffer.concat([literalKey, Buffer.from('/')]), isWanted });
+    ranges.push({ prefix: literalKey, isWanted });
   }
   for (const range of ranges) if (await hasKeysInRange(views, range)) return range;
   const places =
@@ -141,8 +141,8 @@ export async function resolveKeyRange(
         });
   for (const place of places) {
     const isOne = !place.endsWith('/');
-    const only = latin1(Buffer.from(place));
-    const range = { prefix: Buffer.from(place), ...(isOne && { isWanted: (key: string) => key === only }) };
+    const exactKey = latin1(Buffer.from(place));
+    const range = { prefix: Buffer.from(place), ...(isOne && { isWanted: (key: string) => key === exactKey }) };
     if (await hasKeysInRange(views, range)) return range;
     ranges.push(range);
   }
@@ -214,10 +214,10 @@ export async function candidateKeysForName(
 }
 
 function tryResolveResourceKeys(
-  ...asked: Parameters<typeof resolveObjectName>
+  ...lookupArguments: Parameters<typeof resolveObjectName>
 ): readonly string[] | undefined {
   try {
-    return resolveObjectName(...asked);
+    return resolveObjectName(...lookupArguments);
   } catch (error) {
     if (error instanceof KubernetesError) return undefined;
     throw error;
@@ -226,9 +226,9 @@ function tryResolveResourceKeys(
 
 /** Reads the custom resources that the clusters define. */
 export async function readCustomResources(...views: readonly KeyView[]): Promise<readonly Resource[]> {
-  const all: Resource[] = [];
-  for (const view of views) all.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
-  return all;
+  const resources: Resource[] = [];
+  for (const view of views) resources.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
+  return resources;
 }
 
 async function readResourcesFromCrds(
@@ -256,7 +256,7 @@ export async function readApiServicesAndCrds(
   view: KeyView,
   entries: readonly KeyEntry[],
 ): Promise<KnownTypes> {
-  const wanted = new Set(
+  const resourceNames = new Set(
     entries.map(({ latin1: key }) => {
       const { resource, group = '' } = parseObjectKey(key, view.kubernetes) ?? {};
       return `${resource}.${group}`;
@@ -269,7 +269,7 @@ export async function readApiServicesAndCrds(
     apiServices: new Set((await Promise.all(services)).flat().map(lastPathComponent)),
     customResources: await readResourcesFromCrds(
       view,
-      (await listCrdEntries(view)).filter((entry) => wanted.has(lastPathComponent(entry))),
+      (await listCrdEntries(view)).filter((entry) => resourceNames.has(lastPathComponent(entry))),
     ),
   };
 }

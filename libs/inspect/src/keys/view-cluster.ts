@@ -51,11 +51,11 @@ const NO_END = Uint8Array.of(0);
  */
 export async function viewCluster(
   connection: EtcdConnection,
-  { revision: wanted, signal = connection.signal }: ViewOptions = {},
+  { revision: requestedRevision, signal = connection.signal }: ViewOptions = {},
 ): Promise<ClusterView> {
   const client = await connectEtcd({ ...connection, signal });
   try {
-    const revision = wanted ?? Number(await client.linearizableRevision());
+    const revision = requestedRevision ?? Number(await client.linearizableRevision());
     const view = new LiveView(client, revision);
     await view.detectKubernetesPrefixes();
     return view;
@@ -89,7 +89,7 @@ class LiveView implements ClusterView {
       const [first] = keys;
       if (first === undefined) return;
       const key = latin1(first.key);
-      const prefix = KNOWN_PREFIXES.find((known) => key.startsWith(known)) ?? detectApiServerPrefix(first);
+      const prefix = KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(first);
       if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
       const slash = key.indexOf('/', 1);
       const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);
@@ -103,14 +103,14 @@ class LiveView implements ClusterView {
     const listing: Listing = { revision: this.revision };
     let from = bounds.from;
     let place = 0;
-    for (let more = true; more;) {
+    for (let hasMore = true; hasMore;) {
       const page = await unlessAborted(
         this.#readKeyPage(listing, { ...bounds, from }, { limit: PAGE_KEYS, keysOnly: true }),
         range.signal,
       );
       const entries = page.keys.map((each) => new LiveEntry(each, listing, place++));
       if (entries.length > 0) yield entries;
-      more = page.more;
+      hasMore = page.more;
       from = `${entries.at(-1)?.latin1 ?? ''}\0`;
     }
   }
@@ -119,15 +119,15 @@ class LiveView implements ClusterView {
   async read(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void> {
     await forEachConcurrently(groupAdjacentEntries(entries), { atOnce: RUNS_AT_ONCE }, async (run) => {
       let limit = FIRST_VALUES;
-      for (let done = 0; done < run.length;) {
+      for (let doneCount = 0; doneCount < run.length;) {
         signal?.throwIfAborted();
-        const part = run.slice(done, done + limit);
+        const part = run.slice(doneCount, doneCount + limit);
         const values = await unlessAborted(this.#readAdjacentValues(part.map(({ entry }) => entry)), signal);
         for (const [i, { value, lease }] of values.entries()) {
           part[i]!.entry.lease ||= lease;
           await take(part[i]!.at, value);
         }
-        done += values.length;
+        doneCount += values.length;
         const bytes = values.reduce((sum, { value }) => sum + value.length, 0);
         limit = Math.ceil(Math.min(MOST_VALUES, ANSWER_BYTES / (bytes / values.length + 1)));
       }
@@ -147,11 +147,11 @@ class LiveView implements ClusterView {
           if (!isCompacted(error)) throw error;
           return { keys: [], more: false };
         });
-      const [found] = keys;
-      if (found === undefined) return versions.reverse();
-      versions.push(new LiveEntry(found, { revision: Number(found.modRevision) }, 0));
-      if (found.version === 1n) return versions.reverse();
-      revision = found.modRevision - 1n;
+      const [storedKey] = keys;
+      if (storedKey === undefined) return versions.reverse();
+      versions.push(new LiveEntry(storedKey, { revision: Number(storedKey.modRevision) }, 0));
+      if (storedKey.version === 1n) return versions.reverse();
+      revision = storedKey.modRevision - 1n;
     }
   }
 
@@ -218,12 +218,12 @@ class LiveEntry implements KeyVersion {
   readonly listing: Listing;
   readonly place: number;
 
-  constructor(found: StoredKey, listing: Listing, place: number) {
-    this.latin1 = latin1(found.key);
-    this.createRevision = Number(found.createRevision);
-    this.modRevision = Number(found.modRevision);
-    this.version = Number(found.version);
-    this.lease = found.lease;
+  constructor(storedKey: StoredKey, listing: Listing, place: number) {
+    this.latin1 = latin1(storedKey.key);
+    this.createRevision = Number(storedKey.createRevision);
+    this.modRevision = Number(storedKey.modRevision);
+    this.version = Number(storedKey.version);
+    this.lease = storedKey.lease;
     this.listing = listing;
     this.place = place;
   }
@@ -240,13 +240,13 @@ interface RequestedEntry {
 }
 
 function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] {
-  const asked = entries.map((entry, at): RequestedEntry => {
+  const requestedEntries = entries.map((entry, at): RequestedEntry => {
     if (!(entry instanceof LiveEntry)) throw new TypeError(`the key ${entry.latin1} belongs to another view`);
     return { entry, at };
   });
   const runs: RequestedEntry[][] = [];
   let before: LiveEntry | undefined;
-  for (const each of asked.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
+  for (const each of requestedEntries.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
     const { listing, place } = each.entry;
     if (before?.listing === listing && before.place + 1 === place) runs.at(-1)!.push(each);
     else runs.push([each]);

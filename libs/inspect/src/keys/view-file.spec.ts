@@ -38,8 +38,8 @@ it('reads a file from `etcdctl snapshot save`, and warns if its checksum is wron
   const digest = createHash('sha256').update(database).digest();
   const warnings: string[] = [];
   const warn = (sentence: string): void => void warnings.push(sentence);
-  const sound = scratch.writeNamedFile('sound.db', Buffer.concat([database, digest]));
-  expect(await readAllValues(await viewFile(sound, { warn }))).toEqual(expected);
+  const intactFile = scratch.writeNamedFile('sound.db', Buffer.concat([database, digest]));
+  expect(await readAllValues(await viewFile(intactFile, { warn }))).toEqual(expected);
   expect(warnings).toEqual([]);
   const other = scratch.writeNamedFile('other.db', Buffer.concat([database, digest.reverse()]));
   expect(await readAllValues(await viewFile(other, { warn }))).toEqual(expected);

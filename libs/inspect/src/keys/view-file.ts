@@ -7,7 +7,7 @@ import { toKeyBounds, type KeyView, latin1 } from './key-view.ts';
 import { liveKeysAt, deletedKeysAt, RowEntry } from './row-entry.ts';
 
 /** The scan is retried because a running etcd may overwrite a page while it is being read. */
-const TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
 /**
  * Opens a view of a file from `etcdctl snapshot save`, or of a member's database. It does not write to the
@@ -27,10 +27,10 @@ export async function viewFile(file: string, options: ViewFileOptions = {}): Pro
  * @throws SnapshotOperationError `look.no-data`, and the errors of {@link viewFile}
  */
 export async function viewDataDir(folder: string, options: ViewFileOptions = {}): Promise<KeyView> {
-  for (const below of ['member/snap/db', 'snap/db', 'db']) {
-    const file = path.join(folder, below);
-    const found = await stat(file).catch(() => undefined);
-    if (found?.isFile() === true) return openDatabaseView(file, `the data directory ${folder}`, options);
+  for (const relativePath of ['member/snap/db', 'snap/db', 'db']) {
+    const file = path.join(folder, relativePath);
+    const stats = await stat(file).catch(() => undefined);
+    if (stats?.isFile() === true) return openDatabaseView(file, `the data directory ${folder}`, options);
   }
   throw new SnapshotOperationError('look.no-data', `${folder} contains no etcd database`, {
     advice: 'Specify the --data-dir of etcd. It contains the database as member/snap/db.',
@@ -43,12 +43,12 @@ async function openDatabaseView(file: string, title: string, options: ViewFileOp
     throw badFileError(`${file} cannot be opened`, cause);
   });
   try {
-    for (let left = TRIES; ; left--) {
+    for (let attemptsLeft = MAX_ATTEMPTS; ; attemptsLeft--) {
       const database = new DatabaseFile(handle, file, (await handle.stat()).size);
       try {
         return await createRowsView(database, await database.buildKeyIndex(options), title, options);
       } catch (error) {
-        if (left === 1 || !(error instanceof SnapshotOperationError) || error.code !== 'look.in-use')
+        if (attemptsLeft === 1 || !(error instanceof SnapshotOperationError) || error.code !== 'look.in-use')
           throw error;
       }
     }
@@ -95,17 +95,17 @@ async function createRowsView(
 
 function requireRevisionInRange(
   title: string,
-  wanted: number,
+  requestedRevision: number,
   compactRevision: number,
   revision: number,
 ): void {
-  if (wanted >= compactRevision && wanted <= revision) return;
-  const isAhead = wanted > revision;
+  if (requestedRevision >= compactRevision && requestedRevision <= revision) return;
+  const isAhead = requestedRevision > revision;
   throw new SnapshotOperationError(
     isAhead ? 'moment.ahead' : 'moment.compacted',
     isAhead
-      ? `${title} ends at revision ${revision} and does not contain revision ${wanted}`
-      : `revision ${wanted} was compacted before ${title} was written`,
-    { advice: `It has revisions ${compactRevision} to ${revision}.`, context: { revision: wanted } },
+      ? `${title} ends at revision ${revision} and does not contain revision ${requestedRevision}`
+      : `revision ${requestedRevision} was compacted before ${title} was written`,
+    { advice: `It has revisions ${compactRevision} to ${revision}.`, context: { revision: requestedRevision } },
   );
 }

@@ -35,7 +35,7 @@ export interface SnapshotKeyView extends KeyView {
 const SECTIONS_AT_ONCE = 16;
 const CHUNKS_AT_ONCE = 2;
 /** Prefixes the `source` of a chunk from the change log. Such chunks are never in cold storage. */
-const FOLLOWED = 'followed ';
+const CHANGE_LOG_TAG = 'followed ';
 /** The approximate size of one row in an index section. */
 const SECTION_ROW_BYTES = 12;
 
@@ -47,14 +47,14 @@ const SECTION_ROW_BYTES = 12;
  * and chunk errors
  */
 export async function viewSnapshot(
-  named: OpenedSnapshot,
+  baseSnapshot: OpenedSnapshot,
   options: ViewOptions = {},
 ): Promise<SnapshotKeyView> {
   const { signal } = options;
-  if (named.summary.encoding !== 'rows')
-    throw opaqueSnapshotError(named.summary.id, 'it is an opaque snapshot, stored without decoding');
-  const revision = options.revision ?? revisionRange(named.summary).to;
-  const snapshot = await extendToRevision(named, revision, signal);
+  if (baseSnapshot.summary.encoding !== 'rows')
+    throw opaqueSnapshotError(baseSnapshot.summary.id, 'it is an opaque snapshot, stored without decoding');
+  const revision = options.revision ?? revisionRange(baseSnapshot.summary).to;
+  const snapshot = await extendToRevision(baseSnapshot, revision, signal);
   const { summary, map } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
   const readChunks = (): Promise<readonly IndexedChunk[]> =>
@@ -63,28 +63,28 @@ export async function viewSnapshot(
       live: chunk.live,
     }));
   // Only the snapshot's own last revision is cached, because the change log keeps growing.
-  const isLast = snapshot === named && revision === summary.revision;
-  const kept = isLast ? await readCachedKeys(snapshot) : undefined;
-  let chunks = kept === undefined ? await readChunks() : undefined;
+  const isLast = snapshot === baseSnapshot && revision === summary.revision;
+  const cachedKeys = isLast ? await readCachedKeys(snapshot) : undefined;
+  let chunks = cachedKeys === undefined ? await readChunks() : undefined;
   const sizes = new Map(map.rowChunks.map(({ digest, objectSize }) => [digest, objectSize]));
-  const own = named.map.rowChunks.length;
+  const baseChunkCount = baseSnapshot.map.rowChunks.length;
   const onRaw = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
   const chunkSource = (chunk: number): string =>
-    `${chunk < own ? '' : FOLLOWED}${map.rowChunks[chunk]!.digest}`;
+    `${chunk < baseChunkCount ? '' : CHANGE_LOG_TAG}${map.rowChunks[chunk]!.digest}`;
 
   return {
     title: `snapshot ${summary.id}`,
     heldBytes:
       chunks?.reduce((sum, { index }) => sum + index.byteLength, 0) ??
-      kept!.byteLength + countRows(map) * SECTION_ROW_BYTES,
+      cachedKeys!.byteLength + countRows(map) * SECTION_ROW_BYTES,
     revision,
     compactRevision: summary.compactRevision,
     kubernetes: (summary.kubernetes?.keys ?? 0) > 0 ? kubernetesKeyPrefixes(summary) : [],
 
     entries(range = {}) {
-      if (kept !== undefined) return kept.entries(range);
+      if (cachedKeys !== undefined) return cachedKeys.entries(range);
       const bounds = toKeyBounds(range);
       const entries = liveKeysAt(
         revision,
@@ -135,13 +135,13 @@ export async function readValues(
   const { store, ring, id } = abortableCluster(cluster, signal);
   const byChunk = new Map<string, number[]>();
   for (const [at, entry] of entries.entries()) {
-    const digest = asRowEntry(entry).source.replace(FOLLOWED, '');
-    const those = byChunk.get(digest);
-    if (those === undefined) byChunk.set(digest, [at]);
-    else those.push(at);
+    const digest = asRowEntry(entry).source.replace(CHANGE_LOG_TAG, '');
+    const positions = byChunk.get(digest);
+    if (positions === undefined) byChunk.set(digest, [at]);
+    else positions.push(at);
   }
   const keys = { store: ring.store, cluster: id };
-  await forEachConcurrently([...byChunk], { atOnce: CHUNKS_AT_ONCE }, async ([digest, those]) => {
+  await forEachConcurrently([...byChunk], { atOnce: CHUNKS_AT_ONCE }, async ([digest, positions]) => {
     const bytes = await readChunk({ store, id }, digest, sizes.get(digest));
     const values = openChunk(
       bytes,
@@ -149,7 +149,7 @@ export async function readValues(
       keys,
       chunkName(id, digest),
     ).values();
-    for (const at of those) {
+    for (const at of positions) {
       const { valueStart, valueSize } = asRowEntry(entries[at]!);
       await take(at, values.subarray(valueStart, valueStart + valueSize));
     }
@@ -159,7 +159,7 @@ export async function readValues(
 /** Lists the chunks that hold the values of the entries and may be in cold storage. */
 export function listChunksForEntries(entries: readonly KeyEntry[]): WantedChunks {
   const sources = entries.map((entry) => asRowEntry(entry).source);
-  return new Map(sources.filter((each) => !each.startsWith(FOLLOWED)).map((digest) => [digest, undefined]));
+  return new Map(sources.filter((each) => !each.startsWith(CHANGE_LOG_TAG)).map((digest) => [digest, undefined]));
 }
 
 function asRowEntry(entry: KeyEntry): RowEntry {
@@ -167,8 +167,8 @@ function asRowEntry(entry: KeyEntry): RowEntry {
   throw new TypeError(`the key ${entry.latin1} belongs to another view`);
 }
 
-function opaqueSnapshotError(id: string, why: string): SnapshotOperationError {
-  return new SnapshotOperationError('look.opaque', `cannot read the keys of snapshot ${id}: ${why}`, {
+function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError {
+  return new SnapshotOperationError('look.opaque', `cannot read the keys of snapshot ${id}: ${reason}`, {
     advice: 'Restore it with `etcd-kloset restore`, start an etcd on the result and query that instead.',
     context: { snapshot: id },
   });

@@ -95,14 +95,14 @@ for (const version of testedEtcdVersions()) {
     it.each([0, 0.3, 0.9])('comes back as it was at an earlier revision: %s', async (share) => {
       const { compactRevision, revision: last } = snapshot.summary;
       const revision = compactRevision + Math.floor((last - compactRevision) * share);
-      const moment = await deriveSnapshotAtRevision(snapshot, revision);
-      const restored = await restoreToFile(moment, path.join(scratch.folder, `${share}.db`));
+      const restorePoint = await deriveSnapshotAtRevision(snapshot, revision);
+      const restored = await restoreToFile(restorePoint, path.join(scratch.folder, `${share}.db`));
       const etcd = await RestoredEtcd.fromFile(tools, restored.file);
       try {
         expect(await readState(etcd.client, revision)).toEqual(await readState(client, revision));
         expect((await etcd.client.status()).revision).toBe(BigInt(revision));
         const { hash } = await etcd.client.hashKV();
-        expect(await computeExpectedHashKV(moment, 0)).toEqual({ hash, revision, compactRevision });
+        expect(await computeExpectedHashKV(restorePoint, 0)).toEqual({ hash, revision, compactRevision });
       } finally {
         await etcd.stop();
       }
@@ -153,8 +153,8 @@ for (const version of testedEtcdVersions()) {
 
     it('recreates the leases that keys had then, with a default TTL of an hour', async () => {
       const warnings: string[] = [];
-      const moment = await deriveSnapshotAtRevision(snapshot, withLeases);
-      const restored = await restoreToFile(moment, path.join(scratch.folder, 'leased.db'), {
+      const restorePoint = await deriveSnapshotAtRevision(snapshot, withLeases);
+      const restored = await restoreToFile(restorePoint, path.join(scratch.folder, 'leased.db'), {
         bumpRevision: 1_000_000,
         warn: (warning) => warnings.push(warning),
       });
@@ -163,11 +163,11 @@ for (const version of testedEtcdVersions()) {
       const etcd = await RestoredEtcd.fromFile(tools, restored.file);
       try {
         const describeLease = async (lease: bigint): Promise<string> => {
-          const said = await asked(
+          const output = await asked(
             ...['--endpoints', etcd.member.address],
             ...['lease', 'timetolive', lease.toString(16), '--keys'],
           );
-          return said.replace(/^lease \d+ |, remaining\(\d+s\)/g, '').trim();
+          return output.replace(/^lease \d+ |, remaining\(\d+s\)/g, '').trim();
         };
         expect(await Promise.all([REVOKED, LEFT, KEPT, BEFORE].map(describeLease))).toEqual([
           'granted with TTL(3600s), attached keys([/leased/revoked])',
@@ -205,8 +205,8 @@ for (const version of testedEtcdVersions()) {
           to: number,
           more: Partial<SegmentDescription> = {},
         ): Promise<void> => {
-          const stretch = { etcdCluster: clusterId, after, to, times: [], ...more };
-          await putSegment(test.cluster, stretch, buildRawRows(after, to), new Date());
+          const segment = { etcdCluster: clusterId, after, to, times: [], ...more };
+          await putSegment(test.cluster, segment, buildRawRows(after, to), new Date());
         };
         // An older segment of another cluster, then the segments of two followers that each have only a part.
         await put(first - 10, last, { etcdCluster: 'cdf818194e3a8c32' });
@@ -263,9 +263,9 @@ for (const version of testedEtcdVersions()) {
       it('restores and shows every revision', async () => {
         const { compactRevision } = named.summary;
         for (let revision = first; revision <= last - 5; revision++) {
-          const moment = await deriveSnapshotAtRevision(named, revision);
+          const restorePoint = await deriveSnapshotAtRevision(named, revision);
           const { file, ...restored } = await restoreToFile(
-            moment,
+            restorePoint,
             path.join(scratch.folder, `${revision}.db`),
           );
           const { keys, hash } = await readState(client, revision);
@@ -289,14 +289,14 @@ for (const version of testedEtcdVersions()) {
       });
 
       it('can be served by etcd, including leases granted after the snapshot', async () => {
-        const moment = await deriveSnapshotAtRevision(named, last - 5);
-        const { file, leasesMade } = await restoreToFile(moment, path.join(scratch.folder, 'followed.db'));
+        const restorePoint = await deriveSnapshotAtRevision(named, last - 5);
+        const { file, leasesMade } = await restoreToFile(restorePoint, path.join(scratch.folder, 'followed.db'));
         expect(leasesMade).toBeGreaterThan(0);
         const etcd = await RestoredEtcd.fromFile(tools, file);
         try {
           expect(await readState(etcd.client, last - 5)).toEqual(await readState(client, last - 5));
           const { hash } = await etcd.client.hashKV();
-          expect((await computeExpectedHashKV(moment, 0)).hash).toBe(hash);
+          expect((await computeExpectedHashKV(restorePoint, 0)).hash).toBe(hash);
         } finally {
           await etcd.stop();
         }

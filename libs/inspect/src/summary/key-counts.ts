@@ -36,7 +36,7 @@ export interface KeyCounts {
 /** Prefixes beyond this number are counted together, because such a long breakdown is not useful. */
 const MOST_PREFIXES = 4096;
 
-const OTHERS = '(others)';
+const OTHER_PREFIXES = '(others)';
 
 /** The group for rows that are not in etcd's canonical encoding. Their keys are not parsed. */
 const RAW = '(not in etcd’s own form)';
@@ -70,7 +70,7 @@ export async function countKeys(
   const prefixes = groups.all
     .map((group, i): PrefixCounts => ({ ...group, keys: alive[i]! }))
     .sort((a, b) => b.bytes - a.bytes || (a.prefix < b.prefix ? -1 : 1));
-  const sum = (what: 'keys' | 'rows' | 'bytes') => prefixes.reduce((total, each) => total + each[what], 0);
+  const sum = (field: 'keys' | 'rows' | 'bytes') => prefixes.reduce((total, each) => total + each[field], 0);
   return { prefixes, keys: sum('keys'), rows: sum('rows'), bytes: sum('bytes') };
 }
 
@@ -89,13 +89,13 @@ async function countKeysInChunk(
 ): Promise<void> {
   const { ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
-  const opened = openChunk(
+  const openedChunk = openChunk(
     await readChunk(cluster, chunk.digest, chunk.objectSize),
     (epoch) => ring.dataPrivateKey(epoch),
     { store: ring.store, cluster: id },
     name,
   );
-  const rows = decodeRowsPayload(opened.index(), undefined);
+  const rows = decodeRowsPayload(openedChunk.index(), undefined);
   for (let row = 0; row < rows.count; row++) {
     if (chunk.live !== undefined && (chunk.live[row >>> 3]! & (1 << (row & 7))) === 0) continue;
     const key = rows.userKey(row);
@@ -107,17 +107,17 @@ async function countKeysInChunk(
 }
 
 function createPrefixGroups() {
-  const all: Group[] = [];
+  const groups: Group[] = [];
   const byPrefix = new Map<string, number>();
   return {
-    all,
+    all: groups,
     of(prefix: string): number {
-      const found = byPrefix.get(prefix);
-      if (found !== undefined) return found;
-      if (all.length >= MOST_PREFIXES && prefix !== OTHERS) return this.of(OTHERS);
-      all.push({ prefix, rows: 0, bytes: 0 });
-      byPrefix.set(prefix, all.length - 1);
-      return all.length - 1;
+      const existingGroup = byPrefix.get(prefix);
+      if (existingGroup !== undefined) return existingGroup;
+      if (groups.length >= MOST_PREFIXES && prefix !== OTHER_PREFIXES) return this.of(OTHER_PREFIXES);
+      groups.push({ prefix, rows: 0, bytes: 0 });
+      byPrefix.set(prefix, groups.length - 1);
+      return groups.length - 1;
     },
   };
 }

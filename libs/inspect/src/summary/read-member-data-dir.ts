@@ -54,7 +54,7 @@ export type RowFingerprint = readonly [revision: number, crc: number];
 const FINGERPRINTED_ROWS = 500;
 
 /** Reads are retried because a running etcd may overwrite a page while it is being read. */
-const TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
 /**
  * Reads a member's whole database, because a recovery may only continue from one that is intact.
@@ -88,20 +88,20 @@ export async function readKnownMembers(
 
 async function readDatabase<T>(
   dataDir: string,
-  read: (buckets: readonly BoltBucket[], file: { readonly size: number; readonly mtime: Date }) => T,
+  readBuckets: (buckets: readonly BoltBucket[], file: { readonly size: number; readonly mtime: Date }) => T,
 ): Promise<T | string> {
   const file = path.join(dataDir, 'member', 'snap', 'db');
-  for (let left = TRIES; ; left--) {
+  for (let attemptsLeft = MAX_ATTEMPTS; ; attemptsLeft--) {
     try {
       const handle = await open(file, 'r');
       try {
-        const found = await stat(file);
-        return read([...BoltFile.open(fileSource(handle.fd, found.size)).buckets()], found);
+        const stats = await stat(file);
+        return readBuckets([...BoltFile.open(fileSource(handle.fd, stats.size)).buckets()], stats);
       } finally {
         await handle.close();
       }
     } catch (error) {
-      if (left > 1 && (error as NodeJS.ErrnoException).syscall === undefined) continue;
+      if (attemptsLeft > 1 && (error as NodeJS.ErrnoException).syscall === undefined) continue;
       return `${file} cannot be read: ${describeError(error)}`;
     }
   }
@@ -142,8 +142,8 @@ function scanMemberDatabase(
     members: knownMembers(buckets),
     oldestRows,
     compare: async (snapshot, signal) => {
-      const theirs = await collectSnapshotKeys(snapshot, seed, signal);
-      return theirs && keys.compare(theirs);
+      const snapshotKeys = await collectSnapshotKeys(snapshot, seed, signal);
+      return snapshotKeys && keys.compare(snapshotKeys);
     },
   };
 }

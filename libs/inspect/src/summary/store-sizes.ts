@@ -36,33 +36,33 @@ export async function measureStoreSizes(
   ring: KeyRing,
   options: { readonly cluster?: string | undefined; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<StoreSizes> {
-  const only =
+  const onlyCluster =
     options.cluster === undefined
       ? ring.clusterOnly?.id
       : ring.clusterIdOf(await resolveClusterName(store, ring, options.cluster));
-  const named = (await listClusters(store, ring)).filter(
-    ({ cluster }) => only === undefined || cluster.id === only,
+  const namedClusters = (await listClusters(store, ring)).filter(
+    ({ cluster }) => onlyCluster === undefined || cluster.id === onlyCluster,
   );
-  const { snapshots, unreadable } = await listSnapshots(named.map(({ cluster }) => cluster));
-  const kept = await sumSizesByCluster(store, only, options.signal);
+  const { snapshots, unreadable } = await listSnapshots(namedClusters.map(({ cluster }) => cluster));
+  const sizesByCluster = await sumSizesByCluster(store, onlyCluster, options.signal);
 
-  const clusters = named.map(({ cluster: { id }, name }): ClusterSizes => {
-    const own = snapshots.filter(({ cluster }) => cluster.id === id);
+  const clusters = namedClusters.map(({ cluster: { id }, name }): ClusterSizes => {
+    const clusterSnapshots = snapshots.filter(({ cluster }) => cluster.id === id);
     return {
       cluster: name,
-      snapshots: own.length,
-      streamed: own.reduce((sum, { summary }) => sum + summary.bytes.stream, 0),
-      ...(kept.get(id) ?? { kept: 0, objects: 0 }),
+      snapshots: clusterSnapshots.length,
+      streamed: clusterSnapshots.reduce((sum, { summary }) => sum + summary.bytes.stream, 0),
+      ...(sizesByCluster.get(id) ?? { kept: 0, objects: 0 }),
     };
   });
-  const all = [...kept.values()];
+  const clusterSizes = [...sizesByCluster.values()];
   return {
     clusters,
     total: {
       snapshots: snapshots.length,
       streamed: clusters.reduce((sum, { streamed }) => sum + streamed, 0),
-      kept: all.reduce((sum, each) => sum + each.kept, 0),
-      objects: all.reduce((sum, { objects }) => sum + objects, 0),
+      kept: clusterSizes.reduce((sum, each) => sum + each.kept, 0),
+      objects: clusterSizes.reduce((sum, { objects }) => sum + objects, 0),
     },
     unreadable,
   };
@@ -71,18 +71,18 @@ export async function measureStoreSizes(
 /** Sums object sizes by cluster id. Objects that belong to no cluster are under ''. */
 async function sumSizesByCluster(
   { storage }: Store,
-  only: string | undefined,
+  onlyCluster: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, { kept: number; objects: number }>> {
-  const kept = new Map<string, { kept: number; objects: number }>();
-  for await (const { name, size } of storage.list(only === undefined ? '' : clusterPrefix(only), {
+  const sizesByCluster = new Map<string, { kept: number; objects: number }>();
+  for await (const { name, size } of storage.list(onlyCluster === undefined ? '' : clusterPrefix(onlyCluster), {
     signal,
   })) {
     const { cluster } = parseObjectName(name);
-    const sizes = kept.get(cluster) ?? { kept: 0, objects: 0 };
-    kept.set(cluster, sizes);
+    const sizes = sizesByCluster.get(cluster) ?? { kept: 0, objects: 0 };
+    sizesByCluster.set(cluster, sizes);
     sizes.kept += size;
     sizes.objects++;
   }
-  return kept;
+  return sizesByCluster;
 }

@@ -16,7 +16,7 @@ export interface KeyPair {
 
 /** Finds the selected keys in both views, in byte order. It reads no values. */
 export async function findSelectedKeysInBothViews(
-  then: KeyView,
+  snapshotView: KeyView,
   now: KeyView,
   choices: readonly KeyChoice[],
   signal?: AbortSignal,
@@ -26,7 +26,7 @@ export async function findSelectedKeysInBothViews(
     for await (const entry of selectedEntries(now, choice, signal)) {
       pairs.set(entry.latin1, { latin1: entry.latin1, then: undefined, now: entry });
     }
-    for await (const entry of selectedEntries(then, choice, signal)) {
+    for await (const entry of selectedEntries(snapshotView, choice, signal)) {
       pairs.set(entry.latin1, { latin1: entry.latin1, then: entry, now: pairs.get(entry.latin1)?.now });
     }
   }
@@ -34,11 +34,11 @@ export async function findSelectedKeysInBothViews(
 }
 
 async function* selectedEntries(view: KeyView, choice: KeyChoice, signal: AbortSignal | undefined) {
-  const wanted = latin1(choice.key);
+  const requestedKey = latin1(choice.key);
   for await (const block of view.entries({ prefix: choice.key, signal })) {
     for (const entry of block) {
       // An exact match sorts before all longer keys with the same prefix.
-      if (!choice.isPrefix && entry.latin1 !== wanted) return;
+      if (!choice.isPrefix && entry.latin1 !== requestedKey) return;
       yield entry;
     }
   }
@@ -75,41 +75,41 @@ export interface WriteBackChoices {
  * unreadable data is found before the first write.
  */
 export async function planWriteBack(
-  then: KeyView,
+  snapshotView: KeyView,
   now: KeyView,
   pairs: readonly KeyPair[],
   { overwrite = false, deleteExtra = false, restoresLeased = () => false, signal }: WriteBackChoices = {},
 ): Promise<WriteBackPlan> {
   // Keys on both sides come first in both reads, so that their indexes match.
-  const both = pairs.filter((pair) => pair.then !== undefined && pair.now !== undefined);
+  const commonPairs = pairs.filter((pair) => pair.then !== undefined && pair.now !== undefined);
   const missing = pairs.filter((pair) => pair.then !== undefined && pair.now === undefined);
   const skippedLeased = new Set(
     missing.filter((pair) => pair.then!.lease !== 0n && !restoresLeased(pair.latin1)),
   );
-  const gone = missing.filter((pair) => !skippedLeased.has(pair));
-  const digests = Buffer.alloc(both.length * DIGEST_BYTES);
-  const entriesNow = both.map((pair) => pair.now!);
+  const deletedPairs = missing.filter((pair) => !skippedLeased.has(pair));
+  const digests = Buffer.alloc(commonPairs.length * DIGEST_BYTES);
+  const entriesNow = commonPairs.map((pair) => pair.now!);
   await now.read(entriesNow, (at, value) => void hashValue(value).copy(digests, at * DIGEST_BYTES), signal);
-  const same = new Set<KeyPair>();
+  const unchangedPairs = new Set<KeyPair>();
   const compareWithStoredDigest = (at: number, value: Uint8Array): void => {
     const start = at * DIGEST_BYTES;
-    if (at < both.length && hashValue(value).equals(digests.subarray(start, start + DIGEST_BYTES)))
-      same.add(both[at]!);
+    if (at < commonPairs.length && hashValue(value).equals(digests.subarray(start, start + DIGEST_BYTES)))
+      unchangedPairs.add(commonPairs[at]!);
   };
-  await then.read(
-    [...both, ...gone].map((pair) => pair.then!),
+  await snapshotView.read(
+    [...commonPairs, ...deletedPairs].map((pair) => pair.then!),
     compareWithStoredDigest,
     signal,
   );
 
   const shouldWrite = (pair: KeyPair): boolean =>
     pair.now === undefined || (pair.then === undefined ? deleteExtra : overwrite);
-  const others = pairs.filter((pair) => !same.has(pair) && !skippedLeased.has(pair));
+  const pairsToWrite = pairs.filter((pair) => !unchangedPairs.has(pair) && !skippedLeased.has(pair));
   return {
-    writes: others.filter(shouldWrite),
-    left: others.filter((pair) => !shouldWrite(pair)),
+    writes: pairsToWrite.filter(shouldWrite),
+    left: pairsToWrite.filter((pair) => !shouldWrite(pair)),
     skippedLeased: [...skippedLeased],
-    same: same.size,
+    same: unchangedPairs.size,
     changed: [],
   };
 }
@@ -118,19 +118,19 @@ export async function planWriteBack(
  * Adjusts the plan of a resumed write-back to skip the keys that other clients have written since it began.
  *
  * @param lookedAt the revision at which the interrupted write-back read the live cluster
- * @param seen the cluster at that revision, or at the oldest later revision that is still available
+ * @param earlierView the cluster at that revision, or at the oldest later revision that is still available
  */
 export async function skipChangedKeys(
   plan: WriteBackPlan,
   lookedAt: number,
-  seen: KeyView,
+  earlierView: KeyView,
   choices: readonly KeyChoice[],
   signal?: AbortSignal,
 ): Promise<WriteBackPlan> {
   const byKey = new Map(plan.writes.map((pair) => [pair.latin1, pair]));
   const changed = new Set(plan.writes.filter(({ now }) => now !== undefined));
   for (const choice of choices) {
-    for await (const { latin1: key, modRevision } of selectedEntries(seen, choice, signal)) {
+    for await (const { latin1: key, modRevision } of selectedEntries(earlierView, choice, signal)) {
       const pair = byKey.get(key);
       if (pair === undefined) continue;
       if (pair.now === undefined) changed.add(pair);

@@ -41,22 +41,22 @@ export async function replacePrefix(
       ? NO_KEYS
       : await viewFile(file, { signal, needsChecksum: true, warn: refuseCorruptFile });
   try {
-    const written = await findDifferences(source, connection, prefix, signal);
-    if (dryRun) return { written, differing: [] };
+    const differences = await findDifferences(source, connection, prefix, signal);
+    if (dryRun) return { written: differences, differing: [] };
     const leases = withShortTtlsForMissingLeases(
       file === undefined ? new Map() : await readLeaseTtls(file),
-      written,
+      differences,
     );
     const client = await connectEtcd(connection);
     try {
-      await writeBack(client, source, written, { leases, onOutcome: () => undefined, signal });
+      await writeBack(client, source, differences, { leases, onOutcome: () => undefined, signal });
     } finally {
       client.close();
     }
     const remaining = await findDifferences(source, connection, prefix, signal);
     // A key whose lease has expired in the meantime is rightly missing.
     return {
-      written,
+      written: differences,
       differing: remaining.filter(({ then, now }) => now !== undefined || then?.lease === 0n),
     };
   } finally {
@@ -71,10 +71,10 @@ export interface PrefixChanges {
   readonly deleted: number;
 }
 
-export function countChanges(written: readonly KeyPair[]): PrefixChanges {
-  const created = written.filter(({ now }) => now === undefined).length;
-  const deleted = written.filter(({ then }) => then === undefined).length;
-  return { created, overwritten: written.length - created - deleted, deleted };
+export function countChanges(differences: readonly KeyPair[]): PrefixChanges {
+  const created = differences.filter(({ now }) => now === undefined).length;
+  const deleted = differences.filter(({ then }) => then === undefined).length;
+  return { created, overwritten: differences.length - created - deleted, deleted };
 }
 
 /** Counts what {@link replacePrefix} would change now, for a snapshot in a store. */

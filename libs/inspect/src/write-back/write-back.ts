@@ -45,7 +45,7 @@ interface Write {
  */
 export async function writeBack(
   client: EtcdClient,
-  then: KeyView,
+  snapshotView: KeyView,
   pairs: readonly KeyPair[],
   options: WriteBackOptions,
 ): Promise<void> {
@@ -55,7 +55,7 @@ export async function writeBack(
     // Copy each value, so that a small value does not keep its whole chunk in memory.
     const rememberValue = (at: number, value: Uint8Array): void =>
       void values.set(before[at]!.latin1, Buffer.from(value));
-    await then.read(before, rememberValue, options.signal);
+    await snapshotView.read(before, rememberValue, options.signal);
     const writes = portion.map((pair): Write => ({ pair, value: values.get(pair.latin1) }));
     for (const group of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
       estimateRequestBytes(pair),
@@ -69,20 +69,20 @@ export async function writeBack(
 function* splitIntoBatches<T>(
   items: readonly T[],
   mostBytes: number,
-  most: number,
+  maxItems: number,
   bytesOf: (item: T) => number,
 ): Generator<readonly T[]> {
   let portion: T[] = [];
   let bytes = 0;
   for (const item of items) {
-    const more = bytesOf(item);
-    if (portion.length > 0 && (bytes + more > mostBytes || portion.length >= most)) {
+    const itemBytes = bytesOf(item);
+    if (portion.length > 0 && (bytes + itemBytes > mostBytes || portion.length >= maxItems)) {
       yield portion;
       portion = [];
       bytes = 0;
     }
     portion.push(item);
-    bytes += more;
+    bytes += itemBytes;
   }
   if (portion.length > 0) yield portion;
 }
@@ -101,10 +101,10 @@ async function writeKeysInTransaction(
   options: WriteBackOptions,
 ): Promise<void> {
   const { onOutcome, leases } = options;
-  let left = group;
-  while (left.length > 0) {
-    const pairs = left.map(({ pair }) => pair);
-    const keyWrites: KeyWrite[] = left.map(({ pair, value }) => ({
+  let remainingPairs = group;
+  while (remainingPairs.length > 0) {
+    const pairs = remainingPairs.map(({ pair }) => pair);
+    const keyWrites: KeyWrite[] = remainingPairs.map(({ pair, value }) => ({
       key: keyBytes(pair),
       value,
       lease: chooseLease(pair, leases),
@@ -117,14 +117,14 @@ async function writeKeysInTransaction(
       await Promise.all(
         leasesToAttach(pairs, leases).map((id) => ensureLease(client, id, leaseTtl(id, leases))),
       );
-    let found: readonly (StoredKey | undefined)[];
+    let currentKeys: readonly (StoredKey | undefined)[];
     try {
       const answer = await client.writeIf(conditions, keyWrites);
       if (answer.isWritten) {
         onOutcome(pairs, 'written');
         return;
       }
-      ({ found } = answer);
+      ({ found: currentKeys } = answer);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code !== 'etcd.request-too-large') {
@@ -136,18 +136,18 @@ async function writeKeysInTransaction(
         if (error.retryable) onOutcome(pairs, 'not known');
         throw error;
       }
-      if (left.length === 1) {
+      if (remainingPairs.length === 1) {
         onOutcome(pairs, 'too large');
         return;
       }
-      const half = left.length >> 1;
-      await writeKeysInTransaction(client, left.slice(0, half), options);
-      left = left.slice(half);
+      const half = remainingPairs.length >> 1;
+      await writeKeysInTransaction(client, remainingPairs.slice(0, half), options);
+      remainingPairs = remainingPairs.slice(half);
       continue;
     }
     const isModRevisionUnchanged = (_: unknown, at: number): boolean =>
-      (found[at]?.modRevision ?? 0n) === conditions[at]!.modRevision;
-    if (left.every(isModRevisionUnchanged)) {
+      (currentKeys[at]?.modRevision ?? 0n) === conditions[at]!.modRevision;
+    if (remainingPairs.every(isModRevisionUnchanged)) {
       throw new EtcdError(
         'etcd.bad-response',
         'etcd rejected a transaction although all its conditions hold.',
@@ -156,11 +156,11 @@ async function writeKeysInTransaction(
         },
       );
     }
-    for (const [at, write] of left.entries()) {
+    for (const [at, write] of remainingPairs.entries()) {
       if (isModRevisionUnchanged(write, at)) continue;
       onOutcome([write.pair], (await hasTargetValue(client, write)) ? 'written' : 'changed');
     }
-    left = left.filter(isModRevisionUnchanged);
+    remainingPairs = remainingPairs.filter(isModRevisionUnchanged);
   }
 }
 
@@ -214,10 +214,10 @@ const MOST_TRIES = 100;
 
 async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): Promise<void> {
   let failure: EtcdError | undefined;
-  for (let tries = 0; (await client.leaseTimeToLive(id)) === undefined; tries++) {
+  for (let attempts = 0; (await client.leaseTimeToLive(id)) === undefined; attempts++) {
     if (failure !== undefined) {
       // Fail only after checking again, because a request whose response was lost may have granted the lease.
-      if (!wasRejectedByAnyMember(failure) || tries === MOST_TRIES) throw failure;
+      if (!wasRejectedByAnyMember(failure) || attempts === MOST_TRIES) throw failure;
       await sleep(ENDING_MS);
     }
     try {
@@ -247,9 +247,9 @@ const EXPIRED_LEASE_TTL_SECONDS = 60;
  * expire, such as events and API server addresses. Without a lease, clients would be sent to such an address indefinitely.
  */
 export function withShortTtlsForMissingLeases(
-  stored: ReadonlyMap<bigint, number>,
+  storedTtls: ReadonlyMap<bigint, number>,
   objects: readonly KeyPair[],
 ): ReadonlyMap<bigint, number> {
   const ids = objects.flatMap(({ then }) => (then === undefined || then.lease === 0n ? [] : [then.lease]));
-  return new Map([...ids.map((id) => [id, EXPIRED_LEASE_TTL_SECONDS] as const), ...stored]);
+  return new Map([...ids.map((id) => [id, EXPIRED_LEASE_TTL_SECONDS] as const), ...storedTtls]);
 }

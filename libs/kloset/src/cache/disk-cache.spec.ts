@@ -19,7 +19,7 @@ import { createDiskCache, type ObjectCache } from './disk-cache.ts';
 const store = 'a'.repeat(32);
 const cluster = 'c'.repeat(32);
 const table = (digit: string): string => tableName(cluster, digit.repeat(64));
-const NOBODY = 65_534;
+const UNPRIVILEGED_ID = 65_534;
 const hundred = Buffer.alloc(100, 'x');
 
 let folder: string;
@@ -47,8 +47,8 @@ const setLastUsed = (name: string, hoursAgo: number): Promise<void> => {
 async function withoutRoot(work: () => Promise<void>): Promise<void> {
   if (process.getuid?.() !== 0) return work();
   const inside = await readdir(folder, { recursive: true });
-  for (const name of ['', ...inside]) await chown(path.join(folder, name), NOBODY, NOBODY);
-  process.seteuid!(NOBODY);
+  for (const name of ['', ...inside]) await chown(path.join(folder, name), UNPRIVILEGED_ID, UNPRIVILEGED_ID);
+  process.seteuid!(UNPRIVILEGED_ID);
   try {
     await work();
   } finally {

@@ -96,8 +96,8 @@ export function createDiskCache(
     total = total === undefined ? undefined : total + added;
     if (total !== undefined && total <= maxBytes) return;
     // Concurrent writes share one eviction pass.
-    evicting ??= evictOldest(folder, maxBytes).then((left) => {
-      total = left;
+    evicting ??= evictOldest(folder, maxBytes).then((remainingBytes) => {
+      total = remainingBytes;
       evicting = undefined;
     });
     await evicting;

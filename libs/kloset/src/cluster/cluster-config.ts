@@ -69,12 +69,12 @@ export async function ensureClusterConfigObject(
   const last = (await listClusterConfigNumbers(cluster)).at(-1) ?? newest;
   if (last !== newest && !(await isClusterConfigObjectCorrupt(cluster, last))) return;
   const before = await readClusterDefinition(cluster);
-  const kept = definitionToCarryOver(before);
+  const carriedDefinition = definitionToCarryOver(before);
   const number = Number(last) + 1;
-  if ((await putClusterConfigObject(cluster, number, { name, created, ...kept })) === 'exists') return;
+  if ((await putClusterConfigObject(cluster, number, { name, created, ...carriedDefinition })) === 'exists') return;
   warn?.(
     `configuration ${Number(last)} of cluster ${name} is damaged and was rewritten as configuration ${number}` +
-      (before === undefined || Object.keys(kept).length === 0
+      (before === undefined || Object.keys(carriedDefinition).length === 0
         ? ''
         : `, with the definition from configuration ${before.number}; later changes to the definition are lost`),
   );
@@ -96,13 +96,13 @@ function definitionToCarryOver(
  * or has failed), and deleted clusters that have no snapshots.
  */
 export async function listClusters(store: Store, ring: KeyRing): Promise<NamedCluster[]> {
-  const all: NamedCluster[] = [];
+  const namedClusters: NamedCluster[] = [];
   for (const id of await listAccessibleClusterIds(store, ring)) {
     const cluster = clusterById(store, ring, id);
     const name = await readClusterName(cluster);
-    if (name !== undefined) all.push({ cluster, name });
+    if (name !== undefined) namedClusters.push({ cluster, name });
   }
-  return all.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return namedClusters.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /**
@@ -161,10 +161,10 @@ async function readClusterName(cluster: Cluster): Promise<string | undefined> {
     ...configs.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
     ...snapshots.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),
   ];
-  for (const read of sources) {
+  for (const readConfig of sources) {
     try {
-      const found: Pick<ConfigObject, 'name' | 'removed'> = await read();
-      return found.removed === true && snapshots.length === 0 ? undefined : found.name;
+      const config: Pick<ConfigObject, 'name' | 'removed'> = await readConfig();
+      return config.removed === true && snapshots.length === 0 ? undefined : config.name;
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
     }
@@ -214,7 +214,7 @@ export async function readClusterDefinition(
   before = Infinity,
 ): Promise<StoredDefinition | undefined> {
   const unreadable: number[] = [];
-  let named: StoredDefinition | undefined;
+  let namedDefinition: StoredDefinition | undefined;
   for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
     const number = Number(id);
     if (number >= before) continue;
@@ -223,11 +223,11 @@ export async function readClusterDefinition(
       unreadable.push(number);
       continue;
     }
-    const found = toStoredDefinition(number, config, [...unreadable]);
-    if (found.removed || found.definition !== undefined) return found;
-    named ??= found;
+    const definition = toStoredDefinition(number, config, [...unreadable]);
+    if (definition.removed || definition.definition !== undefined) return definition;
+    namedDefinition ??= definition;
   }
-  return named;
+  return namedDefinition;
 }
 
 /**
@@ -312,10 +312,10 @@ function toValidatedDefinitionJson(name: string, definition: unknown): unknown {
   return JSON.parse(json);
 }
 
-function badDefinitionError(name: string, why: string): KlosetStoreError {
+function badDefinitionError(name: string, reason: string): KlosetStoreError {
   return new KlosetStoreError(
     'store.bad-definition',
-    `the definition of cluster ${JSON.stringify(name)} cannot be written: ${why}`,
+    `the definition of cluster ${JSON.stringify(name)} cannot be written: ${reason}`,
     { advice: 'Correct the definition.', context: { cluster: name } },
   );
 }
@@ -359,10 +359,10 @@ export async function readClusterConfigObject(cluster: Cluster, id: string): Pro
  */
 function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
   const object = clusterConfigObjectName(cluster.id, Number(id));
-  const plain = decryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, bytes, object);
+  const plaintext = decryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, bytes, object);
   const { format: _, ...config } = parseJsonWithSchema(
     schema,
-    plain,
+    plaintext,
     object,
     "is not a cluster's configuration",
   );
@@ -392,8 +392,8 @@ export async function putClusterConfigObject(
   const object = clusterConfigObjectName(cluster.id, number);
   requireNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
   const id = object.slice(object.lastIndexOf('/') + 1);
-  const plain = new TextEncoder().encode(JSON.stringify({ format: 1, ...config }));
-  const parts = encryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, [plain]);
+  const plaintext = new TextEncoder().encode(JSON.stringify({ format: 1, ...config }));
+  const parts = encryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, [plaintext]);
   const size = parts.reduce((sum, part) => sum + part.length, 0);
   if (size > MAX_CONFIG_BYTES)
     throw badDefinitionError(

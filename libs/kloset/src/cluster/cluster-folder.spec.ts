@@ -171,12 +171,12 @@ describe('objects of a cluster', () => {
       epoch: 1,
     };
     const [head, , ...rest] = parts.slice(0, -1) as [Uint8Array, Uint8Array, ...Uint8Array[]];
-    const sealed = encryptMetadata({ key, context }, compressWithSize([encodeSummary(summary)]));
+    const ciphertext = encryptMetadata({ key, context }, compressWithSize([encodeSummary(summary)]));
     const newHead = Buffer.from(head);
-    newHead.writeUInt32LE(sealed.length, 9);
+    newHead.writeUInt32LE(ciphertext.length, 9);
     await test.storage.put(
       snapshotName(cluster.id, misnamed),
-      appendChecksumTrailer([newHead, sealed, ...rest]),
+      appendChecksumTrailer([newHead, ciphertext, ...rest]),
     );
     expect(await captureErrorCode(() => readSummary(cluster, misnamed))).toBe('object.malformed');
   });

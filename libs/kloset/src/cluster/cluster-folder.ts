@@ -310,9 +310,9 @@ export function requireDigest(
   bytes: Uint8Array,
   digest: string,
   name: string,
-  found = hash('sha256', bytes, 'hex'),
+  actualDigest = hash('sha256', bytes, 'hex'),
 ): void {
-  if (found === digest) return;
+  if (actualDigest === digest) return;
   throw new KlosetStoreError('object.rotten', `${name} is damaged: its SHA-256 does not match its name.`, {
     advice: REPAIR_ADVICE,
     context: { object: name },

@@ -110,8 +110,8 @@ describe('a cluster name that does not match its folder', () => {
   it('is never written, because the snapshot would be unreadable', async () => {
     const { id } = clusterFor('mine');
     const map = { tables: [], rowChunks: [], bucketChunks: [] };
-    const seal = () => encryptRecord(test.ring, id, sampleSummary({ cluster: 'prod' }), map, []);
-    expect(await captureErrorCode(seal)).toBe('object.other-cluster');
+    const encrypt = () => encryptRecord(test.ring, id, sampleSummary({ cluster: 'prod' }), map, []);
+    expect(await captureErrorCode(encrypt)).toBe('object.other-cluster');
     const created = now.toISOString();
     expect(
       await captureErrorCode(() => putClusterConfigObject(clusterFor('mine'), 1, { name: 'prod', created })),

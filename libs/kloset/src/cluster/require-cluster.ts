@@ -15,9 +15,9 @@ const MAX_NAMES = 12;
  */
 export async function requireCluster(store: Store, ring: KeyRing, name: string | undefined): Promise<void> {
   if (name === undefined) return;
-  const wanted = ring.clusterIdOf(await resolveClusterName(store, ring, name));
+  const clusterId = ring.clusterIdOf(await resolveClusterName(store, ring, name));
   const ids = await listClusterIds(store);
-  if (ids.length > 0 && !ids.includes(wanted)) throw await noSuchClusterError(store, ring, name);
+  if (ids.length > 0 && !ids.includes(clusterId)) throw await noSuchClusterError(store, ring, name);
 }
 
 export async function noSuchClusterError(
@@ -37,7 +37,7 @@ export async function suggestClusters(store: Store, ring: KeyRing, name: string)
   const names = (await listClusters(store, ring)).map((each) => each.name);
   if (names.length === 0) return 'The store has no backups yet.';
   const suggestion = suggestClosestName(name, names);
-  const more = names.length - MAX_NAMES;
-  const some = `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-  return `${suggestion === undefined ? '' : `Did you mean ${suggestion}? `}There are backups of ${some}.`;
+  const omittedCount = names.length - MAX_NAMES;
+  const shownNames = `${names.slice(0, MAX_NAMES).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
+  return `${suggestion === undefined ? '' : `Did you mean ${suggestion}? `}There are backups of ${shownNames}.`;
 }

@@ -13,12 +13,12 @@ const { copy: copyInto } = Buffer.prototype as {
   copy: (this: Uint8Array, target: Buffer, targetStart: number, start: number, end: number) => number;
 };
 
-/** Writes the keyed hash of `bytes[start, end)` to `out` at `outOffset`, 16 bytes. */
+/** Writes the keyed hash of `bytes[start, end)` to `output` at `outOffset`, 16 bytes. */
 export type HashRowInto = (
   bytes: Uint8Array,
   start: number,
   end: number,
-  out: Buffer,
+  output: Buffer,
   outOffset: number,
 ) => void;
 
@@ -72,11 +72,11 @@ export function createRowHasher(idKey: Uint8Array): HashRowInto {
   const key = deriveKey(idKey, 'row-hash');
   const scratch = Buffer.allocUnsafeSlow(KEY_BYTES + SCRATCH_BYTES);
   scratch.set(key);
-  return (bytes, start, end, out, outOffset) => {
+  return (bytes, start, end, output, outOffset) => {
     const length = end - start;
     if (length < 0 || start < 0 || end > bytes.length)
       throw new RangeError('the row is outside of the input buffer');
-    if (outOffset < 0 || outOffset + ROW_HASH_BYTES > out.length)
+    if (outOffset < 0 || outOffset + ROW_HASH_BYTES > output.length)
       throw new RangeError('the hash does not fit into the output buffer');
     // The one-shot hash returns a binary string faster than a Buffer.
     let digest: string;
@@ -86,6 +86,6 @@ export function createRowHasher(idKey: Uint8Array): HashRowInto {
     } else {
       digest = createHash('sha256').update(key).update(bytes.subarray(start, end)).digest('binary');
     }
-    out.write(digest, outOffset, ROW_HASH_BYTES, 'latin1');
+    output.write(digest, outOffset, ROW_HASH_BYTES, 'latin1');
   };
 }

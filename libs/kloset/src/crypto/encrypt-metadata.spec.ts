@@ -28,29 +28,29 @@ describe('encrypted metadata', () => {
   it('round-trips any content with an overhead of 48 bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 3000 }), (plain) => {
-        const sealed = encryptMetadata({ key, context }, plain);
-        expect(sealed).toHaveLength(plain.length + METADATA_OVERHEAD);
-        expect(Buffer.from(decryptMetadata({ key, context }, sealed))).toEqual(Buffer.from(plain));
+        const ciphertext = encryptMetadata({ key, context }, plain);
+        expect(ciphertext).toHaveLength(plain.length + METADATA_OVERHEAD);
+        expect(Buffer.from(decryptMetadata({ key, context }, ciphertext))).toEqual(Buffer.from(plain));
       }),
     );
   });
 
   it('fails to decrypt after any bit flip', () => {
-    const sealed = encryptMetadata({ key, context }, Buffer.from('a record'));
-    for (let bit = 0; bit < sealed.length * 8; bit += 1) {
-      const altered = Uint8Array.from(sealed);
+    const ciphertext = encryptMetadata({ key, context }, Buffer.from('a record'));
+    for (let bit = 0; bit < ciphertext.length * 8; bit += 1) {
+      const altered = Uint8Array.from(ciphertext);
       altered[bit >> 3]! ^= 1 << (bit & 7);
       expect(thrownError(() => decryptMetadata({ key, context }, altered)).code).toBe('seal.does-not-open');
     }
   });
 
   it('fails to decrypt when it is truncated or extended', () => {
-    const sealed = encryptMetadata({ key, context }, Buffer.from('a record'));
-    for (let length = 0; length < sealed.length; length += 1) {
-      const cut = sealed.subarray(0, length);
+    const ciphertext = encryptMetadata({ key, context }, Buffer.from('a record'));
+    for (let length = 0; length < ciphertext.length; length += 1) {
+      const cut = ciphertext.subarray(0, length);
       expect(thrownError(() => decryptMetadata({ key, context }, cut)).code).toBe('seal.does-not-open');
     }
-    const longer = Buffer.concat([sealed, Buffer.of(0)]);
+    const longer = Buffer.concat([ciphertext, Buffer.of(0)]);
     expect(thrownError(() => decryptMetadata({ key, context }, longer)).code).toBe('seal.does-not-open');
   });
 
@@ -64,15 +64,15 @@ describe('encrypted metadata', () => {
     ['in another format', { format: 2 }],
     ['with a character moved from its id to its kind', { kind: 'snapshot2', id: '0260102T030405Z-abcd' }],
   ])('fails to decrypt %s', (_where, change) => {
-    const sealed = encryptMetadata({ key, context }, Buffer.from('a record'));
-    const error = thrownError(() => decryptMetadata({ key, context: { ...context, ...change } }, sealed));
+    const ciphertext = encryptMetadata({ key, context }, Buffer.from('a record'));
+    const error = thrownError(() => decryptMetadata({ key, context: { ...context, ...change } }, ciphertext));
     expect(error.code).toBe('seal.does-not-open');
   });
 
   it('fails to decrypt with another key, and the error names the object and the possible causes', () => {
-    const sealed = encryptMetadata({ key, context }, Buffer.from('a record'));
+    const ciphertext = encryptMetadata({ key, context }, Buffer.from('a record'));
     const error = thrownError(() =>
-      decryptMetadata({ key: new Uint8Array(randomBytes(32)), context }, sealed),
+      decryptMetadata({ key: new Uint8Array(randomBytes(32)), context }, ciphertext),
     );
     expect(error.message).toContain('snapshot 20260102T030405Z-abcd');
     expect(error.message).toMatch(/damaged or altered.*another name.*key/);
@@ -80,19 +80,19 @@ describe('encrypted metadata', () => {
   });
 
   it('produces a different ciphertext each time', () => {
-    const sealed = [1, 2].map(() => encryptMetadata({ key, context }, Buffer.from('a record')));
-    expect(Buffer.from(sealed[0]!)).not.toEqual(Buffer.from(sealed[1]!));
+    const ciphertexts = [1, 2].map(() => encryptMetadata({ key, context }, Buffer.from('a record')));
+    expect(Buffer.from(ciphertexts[0]!)).not.toEqual(Buffer.from(ciphertexts[1]!));
   });
 
   it('is laid out as documented', () => {
-    const sealed = Buffer.from(encryptMetadata({ key, context }, Buffer.from('a record')));
+    const ciphertext = Buffer.from(encryptMetadata({ key, context }, Buffer.from('a record')));
     const label = Buffer.from('etcd-kloset/v1/metadata-object');
     const info = Buffer.concat([Buffer.of(0, 0, 0, label.length), label]);
-    const objectKey = Buffer.from(hkdfSync('sha256', key, sealed.subarray(0, 32), info, 32));
+    const objectKey = Buffer.from(hkdfSync('sha256', key, ciphertext.subarray(0, 32), info, 32));
     const decipher = createDecipheriv('aes-256-gcm', objectKey, Buffer.alloc(12));
     decipher.setAAD(encodeContext(context));
-    decipher.setAuthTag(sealed.subarray(-16));
-    const plain = decipher.update(sealed.subarray(32, -16), undefined, 'utf8') + decipher.final('utf8');
+    decipher.setAuthTag(ciphertext.subarray(-16));
+    const plain = decipher.update(ciphertext.subarray(32, -16), undefined, 'utf8') + decipher.final('utf8');
     expect(plain).toBe('a record');
     expect(Buffer.from(encodeContext(context)).toString('hex')).toBe(
       [

@@ -26,26 +26,26 @@ export interface MetadataKeyAndContext {
  * zero bytes. Unlike random 96-bit nonces under one key, a 256-bit salt puts no practical limit on the number
  * of objects.
  */
-export function encryptMetadata({ key, context }: MetadataKeyAndContext, plain: Uint8Array): Uint8Array {
+export function encryptMetadata({ key, context }: MetadataKeyAndContext, plaintext: Uint8Array): Uint8Array {
   const salt = randomBytes(SALT_BYTES);
-  const sealed = encryptWithOneTimeKey(deriveObjectKey(key, salt), encodeContext(context), plain);
-  return Buffer.concat([salt, sealed]);
+  const ciphertext = encryptWithOneTimeKey(deriveObjectKey(key, salt), encodeContext(context), plaintext);
+  return Buffer.concat([salt, ciphertext]);
 }
 
 /**
  * Reverses {@link encryptMetadata}.
  * @throws `seal.does-not-open`
  */
-export function decryptMetadata({ key, context }: MetadataKeyAndContext, sealed: Uint8Array): Uint8Array {
-  if (sealed.length < METADATA_OVERHEAD) throw decryptionError(context);
-  const salt = sealed.subarray(0, SALT_BYTES);
-  const plain = decryptWithOneTimeKey(
+export function decryptMetadata({ key, context }: MetadataKeyAndContext, ciphertext: Uint8Array): Uint8Array {
+  if (ciphertext.length < METADATA_OVERHEAD) throw decryptionError(context);
+  const salt = ciphertext.subarray(0, SALT_BYTES);
+  const plaintext = decryptWithOneTimeKey(
     deriveObjectKey(key, salt),
     encodeContext(context),
-    sealed.subarray(SALT_BYTES),
+    ciphertext.subarray(SALT_BYTES),
   );
-  if (plain === undefined) throw decryptionError(context);
-  return plain;
+  if (plaintext === undefined) throw decryptionError(context);
+  return plaintext;
 }
 
 function deriveObjectKey(key: Uint8Array, salt: Uint8Array): Uint8Array {
@@ -60,35 +60,35 @@ const NONCE = new Uint8Array(12);
  *
  * @returns the ciphertext, followed by the 16-byte tag
  */
-export function encryptWithOneTimeKey(key: Uint8Array, aad: Uint8Array, plain: Uint8Array): Uint8Array {
+export function encryptWithOneTimeKey(key: Uint8Array, aad: Uint8Array, plaintext: Uint8Array): Uint8Array {
   const cipher = createCipheriv('aes-256-gcm', key, NONCE, { authTagLength: TAG_BYTES });
   cipher.setAAD(aad);
-  const sealed = Buffer.allocUnsafeSlow(plain.length + TAG_BYTES);
-  const encrypted = cipher.update(plain);
-  sealed.set(encrypted);
+  const ciphertext = Buffer.allocUnsafeSlow(plaintext.length + TAG_BYTES);
+  const encrypted = cipher.update(plaintext);
+  ciphertext.set(encrypted);
   releaseBuffer(encrypted);
   cipher.final();
-  sealed.set(cipher.getAuthTag(), plain.length);
-  return sealed;
+  ciphertext.set(cipher.getAuthTag(), plaintext.length);
+  return ciphertext;
 }
 
 /** Reverses {@link encryptWithOneTimeKey}. Returns undefined if the key, `aad` or the ciphertext is wrong. */
 export function decryptWithOneTimeKey(
   key: Uint8Array,
   aad: Uint8Array,
-  sealed: Uint8Array,
+  ciphertext: Uint8Array,
 ): Uint8Array | undefined {
-  if (sealed.length < TAG_BYTES) return undefined;
-  const length = sealed.length - TAG_BYTES;
+  if (ciphertext.length < TAG_BYTES) return undefined;
+  const length = ciphertext.length - TAG_BYTES;
   const decipher = createDecipheriv('aes-256-gcm', key, NONCE, { authTagLength: TAG_BYTES });
   decipher.setAAD(aad);
-  decipher.setAuthTag(sealed.subarray(length));
-  const plain = decipher.update(sealed.subarray(0, length));
+  decipher.setAuthTag(ciphertext.subarray(length));
+  const plaintext = decipher.update(ciphertext.subarray(0, length));
   try {
     decipher.final();
   } catch {
     // A tag mismatch is the only reason why `final` throws here.
     return undefined;
   }
-  return plain;
+  return plaintext;
 }

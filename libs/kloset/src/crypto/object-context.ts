@@ -124,7 +124,7 @@ export function deriveKey(
   salt: Uint8Array = NO_SALT,
 ): Uint8Array {
   const info = lengthPrefixed(`etcd-kloset/v1/${purpose}`, ...fields);
-  let known = importedKeys.get(key);
-  if (known === undefined) importedKeys.set(key, (known = createSecretKey(key)));
-  return new Uint8Array(hkdfSync('sha256', known, salt, info, KEY_BYTES));
+  let importedKey = importedKeys.get(key);
+  if (importedKey === undefined) importedKeys.set(key, (importedKey = createSecretKey(key)));
+  return new Uint8Array(hkdfSync('sha256', importedKey, salt, info, KEY_BYTES));
 }

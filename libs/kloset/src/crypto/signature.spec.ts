@@ -3,8 +3,8 @@ import { verifySignature, deriveSigningPublicKey, signInContext } from './signat
 import { type ObjectContext } from './object-context.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
-const keeperKey = new Uint8Array(randomBytes(32));
-const publicKey = deriveSigningPublicKey(keeperKey);
+const signingKey = new Uint8Array(randomBytes(32));
+const publicKey = deriveSigningPublicKey(signingKey);
 const context: ObjectContext = {
   format: 1,
   store: '00112233445566778899aabbccddeeff',
@@ -24,14 +24,14 @@ describe('a maintenance key signature', () => {
   });
 
   it('verifies for the signed content', async () => {
-    const signature = signInContext(keeperKey, context, body);
+    const signature = signInContext(signingKey, context, body);
     expect(await captureErrorCode(() => verifySignature(publicKey, context, body, signature))).toBe(
       'it did not fail',
     );
   });
 
   it('fails for another body, id, cluster or key, and when it is corrupt or truncated', async () => {
-    const signature = signInContext(keeperKey, context, body);
+    const signature = signInContext(signingKey, context, body);
     const check = (
       key: Uint8Array,
       change: Partial<ObjectContext>,

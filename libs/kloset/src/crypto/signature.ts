@@ -16,24 +16,24 @@ const DER_PUBLIC = Buffer.from('302a300506032b6570032100', 'hex');
  * can also forge one. Ed25519 is not post-quantum, which is acceptable here: a signature protects no secret,
  * and a future forgery would need write access to the store at that time.
  *
- * @param keeperKey a 32-byte private key, usually `KeyRing.keeperKey(context.epoch)`
+ * @param signingKey a 32-byte private key, usually `KeyRing.keeperKey(context.epoch)`
  */
-export function signInContext(keeperKey: Uint8Array, context: ObjectContext, body: Uint8Array): Uint8Array {
-  return sign(null, signedBytes(context, body), importPrivateKey(keeperKey));
+export function signInContext(signingKey: Uint8Array, context: ObjectContext, body: Uint8Array): Uint8Array {
+  return sign(null, signedBytes(context, body), importPrivateKey(signingKey));
 }
 
 /**
- * @param keeperPublicKey a 32-byte public key, usually `KeyRing.keeperPublicKey(context.epoch)`
+ * @param publicKey a 32-byte public key, usually `KeyRing.keeperPublicKey(context.epoch)`
  * @throws `seal.not-the-keeper` if the signature is not valid for this key, context and body
  */
 export function verifySignature(
-  keeperPublicKey: Uint8Array,
+  publicKey: Uint8Array,
   context: ObjectContext,
   body: Uint8Array,
   signature: Uint8Array,
 ): void {
   const key = createPublicKey({
-    key: Buffer.concat([DER_PUBLIC, keeperPublicKey]),
+    key: Buffer.concat([DER_PUBLIC, publicKey]),
     format: 'der',
     type: 'spki',
   });
@@ -52,13 +52,13 @@ export function verifySignature(
 }
 
 /** Derives the 32-byte Ed25519 public key from a private key. */
-export function deriveSigningPublicKey(keeperKey: Uint8Array): Uint8Array {
-  const publicKey = createPublicKey(importPrivateKey(keeperKey)).export({ format: 'der', type: 'spki' });
+export function deriveSigningPublicKey(signingKey: Uint8Array): Uint8Array {
+  const publicKey = createPublicKey(importPrivateKey(signingKey)).export({ format: 'der', type: 'spki' });
   return new Uint8Array(publicKey.subarray(DER_PUBLIC.length));
 }
 
-function importPrivateKey(keeperKey: Uint8Array): KeyObject {
-  return createPrivateKey({ key: Buffer.concat([DER_PRIVATE, keeperKey]), format: 'der', type: 'pkcs8' });
+function importPrivateKey(signingKey: Uint8Array): KeyObject {
+  return createPrivateKey({ key: Buffer.concat([DER_PRIVATE, signingKey]), format: 'der', type: 'pkcs8' });
 }
 
 function signedBytes(context: ObjectContext, body: Uint8Array): Uint8Array {

@@ -139,8 +139,8 @@ function exportRawPublicKey(key: KeyObject, prefix: Uint8Array): Uint8Array {
   return publicKey.export({ format: 'der', type: 'spki' }).subarray(prefix.length);
 }
 
-function requireLength(what: string, bytes: Uint8Array, length: number): void {
-  if (bytes.length !== length) throw new RangeError(`${what} has ${length} bytes, not ${bytes.length}`);
+function requireLength(description: string, bytes: Uint8Array, length: number): void {
+  if (bytes.length !== length) throw new RangeError(`${description} has ${length} bytes, not ${bytes.length}`);
 }
 
 let hasMlKem = false;

@@ -44,21 +44,21 @@ describe('damage notes', () => {
   it('are merged into one set of damaged objects, and an unreadable note is reported', async () => {
     const one = await putDamageNote(cluster, { type: 'damaged', objects: [digest('a'), digest('b')] }, now);
     const other = await putDamageNote(cluster, { type: 'damaged', objects: [digest('b'), digest('c')] }, now);
-    const rotten = await putDamageNote(cluster, { type: 'damaged', objects: [digest('d')] }, now);
-    await damageObject(test.folder, noteName(cluster.id, rotten), (bytes) => flipBit(bytes, 30));
+    const corruptionNote = await putDamageNote(cluster, { type: 'damaged', objects: [digest('d')] }, now);
+    await damageObject(test.folder, noteName(cluster.id, corruptionNote), (bytes) => flipBit(bytes, 30));
     const unreadable: unknown[] = [];
-    const damaged = await readDamagedDigests(cluster, [one, other, rotten], (note, error) => {
+    const damaged = await readDamagedDigests(cluster, [one, other, corruptionNote], (note, error) => {
       unreadable.push([note, (error as { code: string }).code]);
     });
     expect([...damaged].sort()).toEqual([digest('a'), digest('b'), digest('c')]);
-    expect(unreadable).toEqual([[rotten, 'object.rotten']]);
+    expect(unreadable).toEqual([[corruptionNote, 'object.rotten']]);
   });
 
   it('are not skipped if the storage is unavailable, because damaged objects would then seem intact', async () => {
     const id = await putDamageNote(cluster, { type: 'damaged', objects: [digest('a')] }, now);
-    const away = new StorageError('storage.unreachable', 'it is away', { retryable: true });
-    test.storage.get = () => Promise.reject(away);
-    await expect(readDamagedDigests(cluster, [id], () => undefined)).rejects.toBe(away);
+    const unavailableError = new StorageError('storage.unreachable', 'it is away', { retryable: true });
+    test.storage.get = () => Promise.reject(unavailableError);
+    await expect(readDamagedDigests(cluster, [id], () => undefined)).rejects.toBe(unavailableError);
   });
 
   it('cannot be decrypted under another name', async () => {

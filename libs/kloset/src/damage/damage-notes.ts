@@ -32,11 +32,11 @@ export async function putDamageNote(
   now: Date,
 ): Promise<string> {
   const id = newTimestampedId(now);
-  const plain = new TextEncoder().encode(JSON.stringify({ format: 1, time: now.toISOString(), ...note }));
+  const plaintext = new TextEncoder().encode(JSON.stringify({ format: 1, time: now.toISOString(), ...note }));
   await putObject(
     cluster.store,
     noteName(cluster.id, id),
-    encryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [plain]),
+    encryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [plaintext]),
   );
   return id;
 }
@@ -53,8 +53,8 @@ export async function readNote(cluster: Cluster, id: string): Promise<Note> {
  */
 export function decryptNote(cluster: Cluster, id: string, bytes: Uint8Array): Note {
   const name = noteName(cluster.id, id);
-  const plain = decryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, bytes, name);
-  const { format, type } = parseJsonWithSchema(kindSchema, plain, name, NOT_A_NOTE);
+  const plaintext = decryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, bytes, name);
+  const { format, type } = parseJsonWithSchema(kindSchema, plaintext, name, NOT_A_NOTE);
   if (format > 1 || type !== 'damaged') {
     throw new KlosetStoreError(
       'store.newer-format',
@@ -65,7 +65,7 @@ export function decryptNote(cluster: Cluster, id: string, bytes: Uint8Array): No
       },
     );
   }
-  return parseJsonWithSchema(schema, plain, name, NOT_A_NOTE);
+  return parseJsonWithSchema(schema, plaintext, name, NOT_A_NOTE);
 }
 
 /** Digests of all objects that were found damaged. A note that is itself damaged is passed to `onUnreadable`. */
@@ -101,9 +101,9 @@ export async function removeRepairedFromDamageNotes(
   for (const id of notes) {
     try {
       const { objects } = await readNote(cluster, id);
-      const left = objects.filter(isDamaged);
-      if (left.length === objects.length) continue;
-      if (left.length > 0) await putDamageNote(cluster, { type: 'damaged', objects: left }, now);
+      const stillDamaged = objects.filter(isDamaged);
+      if (stillDamaged.length === objects.length) continue;
+      if (stillDamaged.length > 0) await putDamageNote(cluster, { type: 'damaged', objects: stillDamaged }, now);
       await cluster.store.storage.delete(noteName(cluster.id, id));
       await cluster.store.cache?.forget(noteName(cluster.id, id));
     } catch (error) {

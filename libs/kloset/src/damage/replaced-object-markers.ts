@@ -53,7 +53,7 @@ const schema = z.discriminatedUnion('kind', [
 ]);
 
 export type Replacement = Readonly<z.infer<typeof schema>>;
-const NOTHING = { kind: 'nothing' } as const;
+const NO_REPLACEMENT = { kind: 'nothing' } as const;
 
 /** Replacement objects, by the digest of the lost object. */
 export type Replacements = ReadonlyMap<string, Replacement>;
@@ -64,11 +64,11 @@ export type Replacements = ReadonlyMap<string, Replacement>;
  */
 export async function putReplacement(
   cluster: Cluster,
-  lost: string,
-  replacement: Replacement | typeof NOTHING,
+  lostDigest: string,
+  replacement: Replacement | typeof NO_REPLACEMENT,
   now: Date,
 ): Promise<void> {
-  await replaceMarker(cluster, 'replaced', lost, replacement, now);
+  await replaceMarker(cluster, 'replaced', lostDigest, replacement, now);
 }
 
 /**
@@ -77,10 +77,10 @@ export async function putReplacement(
  *
  * @throws `key.needs-keeper`; StorageError
  */
-export async function recordNoReplacement(cluster: Cluster, lost: string, now: Date): Promise<void> {
-  if ((await putMarker(cluster, 'replaced', lost, NOTHING, now)) === 'created') return;
+export async function recordNoReplacement(cluster: Cluster, lostDigest: string, now: Date): Promise<void> {
+  if ((await putMarker(cluster, 'replaced', lostDigest, NO_REPLACEMENT, now)) === 'created') return;
   // The existing marker names a replacement, which is now lost too.
-  if ((await readReplacements(cluster, [lost])).has(lost)) await putReplacement(cluster, lost, NOTHING, now);
+  if ((await readReplacements(cluster, [lostDigest])).has(lostDigest)) await putReplacement(cluster, lostDigest, NO_REPLACEMENT, now);
 }
 
 /** Returns undefined if the marker records no replacement, or has a form that only a newer version knows. */
@@ -106,9 +106,9 @@ export async function readReplacements(
   replaced: readonly string[],
   options: ReplacementOptions = {},
 ): Promise<Replacements> {
-  const read = async (digest: string): Promise<Marker | undefined> =>
+  const loadMarker = async (digest: string): Promise<Marker | undefined> =>
     (await readMarkers(cluster, 'replaced', [digest])).get(digest);
-  return findActiveReplacements(cluster, replaced, read, options);
+  return findActiveReplacements(cluster, replaced, loadMarker, options);
 }
 
 /**
@@ -122,15 +122,15 @@ export async function readUnverifiedReplacements(
   options: ReplacementOptions & { readonly replaced?: readonly string[] | undefined } = {},
 ): Promise<Replacements> {
   const { store, id } = place;
-  const read = async (digest: string): Promise<Marker | undefined> => {
+  const loadMarker = async (digest: string): Promise<Marker | undefined> => {
     const name = markerName(id, 'replaced', digest);
-    const reading = getObject(store, name, MAX_MARKER_BYTES, signal);
-    return ignoreObjectError(reading.then((bytes) => parseUnverifiedMarker(bytes, name)));
+    const pendingRead = getObject(store, name, MAX_MARKER_BYTES, signal);
+    return ignoreObjectError(pendingRead.then((bytes) => parseUnverifiedMarker(bytes, name)));
   };
   return findActiveReplacements(
     place,
     options.replaced ?? (await listReplacementMarkerIds(place, signal)),
-    read,
+    loadMarker,
     options,
   );
 }
@@ -149,17 +149,17 @@ async function listReplacementMarkerIds(
 async function findActiveReplacements(
   place: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
-  read: (digest: string) => Promise<Marker | undefined>,
+  loadMarker: (digest: string) => Promise<Marker | undefined>,
   { needs, orFrozen = false }: ReplacementOptions,
 ): Promise<Replacements> {
   const active = new Map<string, Replacement>();
-  const left = new Set(replaced);
+  const unvisitedDigests = new Set(replaced);
   const takeUnvisited = (digests: readonly string[]): string[] =>
-    digests.filter((digest) => left.delete(digest));
-  let next = left.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
+    digests.filter((digest) => unvisitedDigests.delete(digest));
+  let next = unvisitedDigests.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
   while (next.length > 0) {
-    const found = await mapConcurrently(next, READ_CONCURRENCY, async (digest) => {
-      const marker = await cachePerListing(replaced, `mark ${digest}`, () => read(digest));
+    const replacements = await mapConcurrently(next, READ_CONCURRENCY, async (digest) => {
+      const marker = await cachePerListing(replaced, `mark ${digest}`, () => loadMarker(digest));
       const replacement = marker && parseReplacement(marker);
       if (replacement === undefined) return [];
       const isGone = (await isLostCached(place, replaced, { kind: replacement.kind, digest })) ?? orFrozen;
@@ -167,7 +167,7 @@ async function findActiveReplacements(
       active.set(digest, replacement);
       return replacementObjects(replacement).map((each) => each.digest);
     });
-    next = takeUnvisited(found.flat());
+    next = takeUnvisited(replacements.flat());
   }
   return active;
 }
@@ -185,10 +185,10 @@ export async function findStillLostChunks(
   replaced: readonly string[],
   chunks: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const lost = await mapConcurrently(chunks, READ_CONCURRENCY, async (digest) =>
+  const lostFlags = await mapConcurrently(chunks, READ_CONCURRENCY, async (digest) =>
     (await isLostCached(place, replaced, { kind: 'chunk', digest })) === false ? [] : [digest],
   );
-  return new Set(lost.flat());
+  return new Set(lostFlags.flat());
 }
 
 /** Returns the marked objects that are intact again, whose markers are therefore obsolete. */
@@ -196,12 +196,12 @@ export async function findRestoredOriginals(
   place: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const found = await mapConcurrently(replaced, READ_CONCURRENCY, async (digest) => {
-    const seen = [await isLostCached(place, replaced, { kind: 'chunk', digest })];
-    if (seen[0] === true) seen.push(await isLostCached(place, replaced, { kind: 'table', digest }));
-    return seen.includes(false) ? [digest] : [];
+  const markerResults = await mapConcurrently(replaced, READ_CONCURRENCY, async (digest) => {
+    const lostChecks = [await isLostCached(place, replaced, { kind: 'chunk', digest })];
+    if (lostChecks[0] === true) lostChecks.push(await isLostCached(place, replaced, { kind: 'table', digest }));
+    return lostChecks.includes(false) ? [digest] : [];
   });
-  return new Set(found.flat());
+  return new Set(markerResults.flat());
 }
 
 function isLostCached(
@@ -213,14 +213,14 @@ function isLostCached(
 }
 
 /** Caches reads per listing, because many snapshots need the same objects. */
-const known = new WeakMap<readonly string[], Map<string, Promise<unknown>>>();
+const cachesByListing = new WeakMap<readonly string[], Map<string, Promise<unknown>>>();
 
-function cachePerListing<T>(listing: readonly string[], what: string, read: () => Promise<T>): Promise<T> {
-  const listingCache = known.get(listing) ?? new Map<string, Promise<unknown>>();
-  known.set(listing, listingCache);
-  const reading = listingCache.get(what) ?? read();
-  listingCache.set(what, reading);
-  return reading as Promise<T>;
+function cachePerListing<T>(listing: readonly string[], cacheKey: string, load: () => Promise<T>): Promise<T> {
+  const listingCache = cachesByListing.get(listing) ?? new Map<string, Promise<unknown>>();
+  cachesByListing.set(listing, listingCache);
+  const pendingRead = listingCache.get(cacheKey) ?? load();
+  listingCache.set(cacheKey, pendingRead);
+  return pendingRead as Promise<T>;
 }
 
 /** Nearly all chunks and tables fit into `usual`. A larger one is read when the memory budget allows it. */
@@ -279,24 +279,24 @@ export function findReplacement(
 
 /** Substitutes replacement objects into a record's list of needed objects. */
 export function applyReplacementsToNeeds(
-  needs: readonly NeededObject[],
+  neededObjects: readonly NeededObject[],
   replacements: Replacements,
 ): ResolvedNeeds {
-  if (replacements.size === 0) return { needs, replaced: [] };
+  if (replacements.size === 0) return { needs: neededObjects, replaced: [] };
   const neededByDigest = new Map<string, NeededObject>();
   const replaced = new Map<string, NeededObject>();
-  const add = (need: NeededObject): void => {
-    const replacement = findReplacement(replacements, need.kind, need.digest);
+  const add = (neededObject: NeededObject): void => {
+    const replacement = findReplacement(replacements, neededObject.kind, neededObject.digest);
     if (replacement === undefined) {
-      neededByDigest.set(need.digest, need);
+      neededByDigest.set(neededObject.digest, neededObject);
       return;
     }
     // A replacement can itself be replaced. This check stops a cycle of markers.
-    if (replaced.has(need.digest)) return;
-    replaced.set(need.digest, need);
+    if (replaced.has(neededObject.digest)) return;
+    replaced.set(neededObject.digest, neededObject);
     replacementObjects(replacement).forEach(add);
   };
-  needs.forEach(add);
+  neededObjects.forEach(add);
   return { needs: [...neededByDigest.values()], replaced: [...replaced.values()] };
 }
 
@@ -307,11 +307,11 @@ export function applyReplacementsToMap(map: SnapshotMap, replacements: Replaceme
   const rowChunks = map.rowChunks.flatMap((chunk) =>
     applyReplacementsToChunk(chunk, replacements, sizes, replacements.size),
   );
-  const used = new Set(rowChunks.map(({ table }) => table));
+  const usedTables = new Set(rowChunks.map(({ table }) => table));
   return {
     ...map,
     rowChunks,
-    tables: [...used].map((digest) => ({ digest, size: sizes.get(digest)! })),
+    tables: [...usedTables].map((digest) => ({ digest, size: sizes.get(digest)! })),
   };
 }
 
@@ -336,7 +336,7 @@ function applyReplacementsToChunk(
   const { rows, plainBytes, firstMain, firstSub, held } = replacement;
   const live = held === undefined ? chunk.live : translateLiveMap(chunk, Buffer.from(held, 'base64'), rows);
   if (live?.every((byte) => byte === 0) === true) return [];
-  const made = {
+  const replacementChunk = {
     digest: replacement.chunk.digest,
     objectSize: replacement.chunk.size,
     table: table.digest,
@@ -347,15 +347,15 @@ function applyReplacementsToChunk(
     firstSub,
     live,
   };
-  return applyReplacementsToChunk(made, replacements, sizes, steps - 1);
+  return applyReplacementsToChunk(replacementChunk, replacements, sizes, steps - 1);
 }
 
 /** Translates a lost chunk's live map to the rows that its replacement contains. */
-function translateLiveMap({ live, rows }: RowChunk, held: Uint8Array, left: number): Uint8Array {
-  const bits = new Uint8Array(Math.ceil(left / 8));
-  for (let row = 0, to = 0; row < rows && to < left; row++) {
+function translateLiveMap({ live, rows }: RowChunk, survivingRowMap: Uint8Array, survivingCount: number): Uint8Array {
+  const bits = new Uint8Array(Math.ceil(survivingCount / 8));
+  for (let row = 0, to = 0; row < rows && to < survivingCount; row++) {
     const bit = 1 << (row & 7);
-    if (((held[row >>> 3] ?? 0) & bit) === 0) continue;
+    if (((survivingRowMap[row >>> 3] ?? 0) & bit) === 0) continue;
     if (live === undefined || (live[row >>> 3]! & bit) !== 0) bits[to >>> 3]! |= 1 << (to & 7);
     to++;
   }

@@ -77,11 +77,11 @@ export async function putIncompleteMarker(
   await replaceMarker(cluster, 'incomplete', snapshot, fields, now);
 }
 
-export function withoutChunks(map: SnapshotMap, lost: ReadonlySet<string>): SnapshotMap {
+export function withoutChunks(map: SnapshotMap, lostChunks: ReadonlySet<string>): SnapshotMap {
   return {
     ...map,
-    rowChunks: map.rowChunks.filter(({ digest }) => !lost.has(digest)),
-    bucketChunks: map.bucketChunks.filter(({ digest }) => !lost.has(digest)),
+    rowChunks: map.rowChunks.filter(({ digest }) => !lostChunks.has(digest)),
+    bucketChunks: map.bucketChunks.filter(({ digest }) => !lostChunks.has(digest)),
   };
 }
 
@@ -89,29 +89,29 @@ export function withoutChunks(map: SnapshotMap, lost: ReadonlySet<string>): Snap
  * Computes what a snapshot has lost.
  *
  * @param map the snapshot's map, with replacement objects applied
- * @param gone the digests of lost chunks that have no replacement
+ * @param lostChunks the digests of lost chunks that have no replacement
  * @param leftOf how many of the snapshot's rows a remaining chunk still has. Default: the count in the map
  * @returns undefined if the snapshot is complete
  */
 export function measureLoss(
   { rows, attachments }: SnapshotSummary,
   map: SnapshotMap,
-  gone: ReadonlySet<string>,
+  lostChunks: ReadonlySet<string>,
   countRemaining: (chunk: RowChunk) => number = countLiveRows,
 ): Omit<Loss, 'keys' | 'names'> | undefined {
-  const left = withoutChunks(map, gone).rowChunks.reduce((sum, chunk) => sum + countRemaining(chunk), 0);
+  const remainingRows = withoutChunks(map, lostChunks).rowChunks.reduce((sum, chunk) => sum + countRemaining(chunk), 0);
   const objects = [
     ...map.rowChunks.map(({ digest }) => digest),
     ...map.bucketChunks.map(({ digest }) => digest),
     ...attachments.flatMap(({ chunks }) => chunks),
-  ].filter((digest) => gone.has(digest));
-  const files = attachments.filter(({ chunks }) => chunks.some((digest) => gone.has(digest)));
-  if (objects.length === 0 && left === rows.total) return undefined;
+  ].filter((digest) => lostChunks.has(digest));
+  const files = attachments.filter(({ chunks }) => chunks.some((digest) => lostChunks.has(digest)));
+  if (objects.length === 0 && remainingRows === rows.total) return undefined;
   return {
     objects: [...new Set(objects)].sort(),
-    rows: rows.total - left,
+    rows: rows.total - remainingRows,
     ofRows: rows.total,
-    buckets: map.bucketChunks.some(({ digest }) => gone.has(digest)),
+    buckets: map.bucketChunks.some(({ digest }) => lostChunks.has(digest)),
     files: files.map(({ name }) => name),
   };
 }
@@ -145,10 +145,10 @@ export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names
     context,
     1,
   );
-  const what = `the list of lost keys of snapshot ${snapshot}`;
+  const description = `the list of lost keys of snapshot ${snapshot}`;
   const reader = new ByteReader(
-    decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), what),
-    what,
+    decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), description),
+    description,
   );
   return Array.from({ length: reader.itemCount(1) }, () => reader.lengthPrefixed());
 }
@@ -161,12 +161,12 @@ function encryptKeyNames(
   const { epoch } = ring;
   let bytes = 0;
   const first = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
-  const out = new ByteWriter(bytes + first.length * 2 + 8).varint(first.length);
-  for (const name of first) out.lengthPrefixed(name);
+  const writer = new ByteWriter(bytes + first.length * 2 + 8).varint(first.length);
+  for (const name of first) writer.lengthPrefixed(name);
   const { enc, sealed } = encryptSections(
     ring.dataPublicKey(epoch),
     lostKeysContext(ring.store, id, snapshot, epoch),
-    [{ plain: compressWithSize([out.finish()]) }],
+    [{ plain: compressWithSize([writer.finish()]) }],
   );
   return {
     epoch,

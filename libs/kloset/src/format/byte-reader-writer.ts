@@ -3,13 +3,13 @@ import { KlosetStoreError } from '../errors.ts';
 /** Reads what `ByteWriter` wrote. Invalid input always throws `object.malformed`. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  readonly #what: string;
+  readonly #description: string;
   #position = 0;
 
-  /** @param what describes the input in error messages, such as "a table". */
-  constructor(bytes: Uint8Array, what: string) {
+  /** @param description describes the input in error messages, such as "a table". */
+  constructor(bytes: Uint8Array, description: string) {
     this.#bytes = bytes;
-    this.#what = what;
+    this.#description = description;
   }
 
   get position(): number {
@@ -98,8 +98,8 @@ export class ByteReader {
     if (this.remaining !== 0) throw this.malformedError(`${this.remaining} bytes are left over`);
   }
 
-  malformedError(why: string): KlosetStoreError {
-    return new KlosetStoreError('object.malformed', `${this.#what} cannot be read: ${why}`, {
+  malformedError(reason: string): KlosetStoreError {
+    return new KlosetStoreError('object.malformed', `${this.#description} cannot be read: ${reason}`, {
       context: { position: this.#position },
     });
   }
@@ -172,8 +172,8 @@ export class ByteWriter {
 
   #reserve(size: number): void {
     if (this.#length + size <= this.#bytes.length) return;
-    const grown = new Uint8Array(Math.max(this.#bytes.length * 2, this.#length + size));
-    grown.set(this.#bytes.subarray(0, this.#length));
-    this.#bytes = grown;
+    const grownBytes = new Uint8Array(Math.max(this.#bytes.length * 2, this.#length + size));
+    grownBytes.set(this.#bytes.subarray(0, this.#length));
+    this.#bytes = grownBytes;
   }
 }

@@ -43,9 +43,9 @@ function decompressOptions(size: number): { maxOutputLength: number; chunkSize: 
   return { maxOutputLength: Math.max(1, size), chunkSize: clampBufferSize(size + 64) };
 }
 
-function requireDecompressedSize(plain: Buffer, size: number): Buffer {
-  if (plain.length !== size) throw new RangeError(`decompressed to ${plain.length} bytes instead of ${size}`);
-  return plain;
+function requireDecompressedSize(decompressed: Buffer, size: number): Buffer {
+  if (decompressed.length !== size) throw new RangeError(`decompressed to ${decompressed.length} bytes instead of ${size}`);
+  return decompressed;
 }
 
 function clampBufferSize(size: number): number {
@@ -68,10 +68,10 @@ const MAX_BLOCK = 128 * 1024;
  * @param frame the output of {@link compress}
  * @returns the parts of the new frame
  */
-export function prependPlainBytesToFrame(plain: Uint8Array, frame: Uint8Array): Uint8Array[] {
+export function prependPlainBytesToFrame(plainBytes: Uint8Array, frame: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [JOINED_HEADER];
-  for (let at = 0; at < plain.length; at += MAX_BLOCK) {
-    const block = plain.subarray(at, at + MAX_BLOCK);
+  for (let at = 0; at < plainBytes.length; at += MAX_BLOCK) {
+    const block = plainBytes.subarray(at, at + MAX_BLOCK);
     const header = Buffer.alloc(3);
     header.writeUIntLE(block.length << 3, 0, 3);
     parts.push(header, block);
@@ -89,21 +89,21 @@ export function prependPlainBytesToFrame(plain: Uint8Array, frame: Uint8Array): 
  * @returns undefined if {@link prependPlainBytesToFrame} did not build this frame
  */
 export function splitPlainBytesFromFrame(
-  joined: Buffer,
+  joinedBytes: Buffer,
   [plainBytes, restBytes]: readonly [number, number],
 ): { readonly plain: Buffer; readonly frame: Buffer } | undefined {
   let at = JOINED_HEADER.length;
-  if (!JOINED_HEADER.equals(joined.subarray(0, at))) return undefined;
+  if (!JOINED_HEADER.equals(joinedBytes.subarray(0, at))) return undefined;
   const blocks: Buffer[] = [];
-  for (let left = plainBytes; left > 0; left -= MAX_BLOCK) {
-    const size = Math.min(left, MAX_BLOCK);
-    if (at + 3 + size > joined.length || joined.readUIntLE(at, 3) !== size << 3) return undefined;
-    blocks.push(joined.subarray(at + 3, (at += 3 + size)));
+  for (let bytesLeft = plainBytes; bytesLeft > 0; bytesLeft -= MAX_BLOCK) {
+    const size = Math.min(bytesLeft, MAX_BLOCK);
+    if (at + 3 + size > joinedBytes.length || joinedBytes.readUIntLE(at, 3) !== size << 3) return undefined;
+    blocks.push(joinedBytes.subarray(at + 3, (at += 3 + size)));
   }
   // The descriptor 0x80 declares a four-byte content size.
   const header = Buffer.from([...MAGIC, 0x80, WINDOW, 0, 0, 0, 0]);
   header.writeUInt32LE(restBytes, JOINED_HEADER.length);
-  return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joined.subarray(at)]) };
+  return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joinedBytes.subarray(at)]) };
 }
 
 /** Buffers up to this size may come from Node's shared pool and must not be detached. */

@@ -106,11 +106,11 @@ export function changeLogObjectName(cluster: string, id: string): string {
   return `${changeLogPrefix(cluster)}${id}`;
 }
 
-const JOINED = '-joined';
+const JOINED_SUFFIX = '-joined';
 
 /** Whether a change-log id belongs to an object that joins several segments. */
 export function isJoinedId(id: string): boolean {
-  return id.endsWith(JOINED);
+  return id.endsWith(JOINED_SUFFIX);
 }
 
 /**
@@ -118,12 +118,12 @@ export function isJoinedId(id: string): boolean {
  * @param digits distinguish joined objects that end with the same segment
  */
 export function joinedId(last: string, digits: string): string {
-  return `${timestampPrefix(last)}${digits}${JOINED}`;
+  return `${timestampPrefix(last)}${digits}${JOINED_SUFFIX}`;
 }
 
 /** Returns the random suffix of a change-log id. */
 export function suffixOfId(id: string): string {
-  return id.replace(JOINED, '').slice(-DIGITS);
+  return id.replace(JOINED_SUFFIX, '').slice(-DIGITS);
 }
 
 /** Returns the prefix shared by all ids of the same hour. */

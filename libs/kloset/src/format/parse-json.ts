@@ -17,9 +17,9 @@ for (const delimiter of Buffer.from('[{,:')) isDelimiter[delimiter] = 1;
  *
  * @throws SyntaxError, RangeError, TypeError
  */
-export function parseJson(plain: Uint8Array): unknown {
-  if (hasTooManyElements(plain)) throw new RangeError(`it has more than ${MAX_DELIMITERS} JSON elements`);
-  return JSON.parse(decoder.decode(plain));
+export function parseJson(plaintext: Uint8Array): unknown {
+  if (hasTooManyElements(plaintext)) throw new RangeError(`it has more than ${MAX_DELIMITERS} JSON elements`);
+  return JSON.parse(decoder.decode(plaintext));
 }
 
 /**
@@ -30,22 +30,22 @@ export function parseJson(plain: Uint8Array): unknown {
  */
 export function parseJsonWithSchema<Schema extends z.ZodType>(
   schema: Schema,
-  plain: Uint8Array,
+  plaintext: Uint8Array,
   object: string,
   problem = 'does not have the expected content',
 ): z.output<Schema> {
   try {
-    return schema.parse(parseJson(plain));
+    return schema.parse(parseJson(plaintext));
   } catch (cause) {
     throw new KlosetStoreError('object.malformed', `${object} ${problem}`, { context: { object }, cause });
   }
 }
 
 /** Whether `parseJson` would reject this input. Writers use it to avoid storing unreadable objects. */
-export function hasTooManyElements(plain: Uint8Array): boolean {
+export function hasTooManyElements(plaintext: Uint8Array): boolean {
   let delimiters = 0;
-  for (let at = 0; plain.length > MAX_DELIMITERS && at < plain.length; at++) {
-    delimiters += isDelimiter[plain[at]!]!;
+  for (let at = 0; plaintext.length > MAX_DELIMITERS && at < plaintext.length; at++) {
+    delimiters += isDelimiter[plaintext[at]!]!;
     if (delimiters > MAX_DELIMITERS) return true;
   }
   return false;

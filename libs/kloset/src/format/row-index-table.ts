@@ -71,8 +71,8 @@ export function encodeTable(sections: readonly TableSection[]): Uint8Array[] {
   return [head.finish(), ...sections.map((section) => section.columns)];
 }
 
-export function decodeTable(plain: Uint8Array): TableSection[] {
-  const reader = new ByteReader(plain, 'a table');
+export function decodeTable(plaintext: Uint8Array): TableSection[] {
+  const reader = new ByteReader(plaintext, 'a table');
   const version = reader.u8();
   if (version > VERSION) throw newerFormatError();
   if (version < VERSION) throw reader.malformedError('its format version is invalid');
@@ -97,16 +97,16 @@ export function decodeTable(plain: Uint8Array): TableSection[] {
 
 /** Encodes rows `[from, to)` of `rows`, which are in revision order. */
 export function encodeColumns(rows: RowColumns, from: number, to: number): Uint8Array {
-  const out = new ByteWriter((to - from) * 28 + 16);
+  const writer = new ByteWriter((to - from) * 28 + 16);
   let previous = 0;
   for (let i = from; i < to; i++) {
-    out.varint(rows.main[i]! - previous);
+    writer.varint(rows.main[i]! - previous);
     previous = rows.main[i]!;
   }
-  for (let i = from; i < to; i++) out.varint(rows.sub[i]!);
-  for (let i = from; i < to; i++) out.varint(rows.length[i]! * 2 + rows.tombstone[i]!);
-  for (let i = from; i < to; i++) out.u32(rows.crc[i]!);
-  return out.raw(rows.hash.subarray(from * 16, to * 16)).finish();
+  for (let i = from; i < to; i++) writer.varint(rows.sub[i]!);
+  for (let i = from; i < to; i++) writer.varint(rows.length[i]! * 2 + rows.tombstone[i]!);
+  for (let i = from; i < to; i++) writer.u32(rows.crc[i]!);
+  return writer.raw(rows.hash.subarray(from * 16, to * 16)).finish();
 }
 
 /** @throws KlosetStoreError `object.malformed`, also when rows are not in revision order. */

@@ -26,8 +26,8 @@ export interface DecodedRows {
   /** The size of the row's key and value in a bbolt file. */
   size(row: number): number;
   keySize(row: number): number;
-  /** Writes key and value, as they were in the bbolt file, at `offset` of `out`; returns the offset after them. */
-  write(row: number, out: Uint8Array, offset: number): number;
+  /** Writes key and value, as they were in the bbolt file, at `offset` of `output`; returns the offset after them. */
+  write(row: number, output: Uint8Array, offset: number): number;
 }
 
 /**
@@ -91,15 +91,15 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
       if (flags[i]! & ROW_RAW) return keySizeOf(i) + valueSizeOf(i);
       return keySizeOf(i) + keyValueSize(keyValueFields(i), keys.size(i), valueSizeOf(i));
     },
-    write(row, out, offset) {
+    write(row, output, offset) {
       const i = order[row]!;
-      const at = offset + writeRevisionKey(out, offset, main[i]!, sub[i]!, (flags[i]! & ROW_TOMBSTONE) !== 0);
+      const at = offset + writeRevisionKey(output, offset, main[i]!, sub[i]!, (flags[i]! & ROW_TOMBSTONE) !== 0);
       const value = valueOf(i);
       if (flags[i]! & ROW_RAW) {
-        out.set(value, at);
+        output.set(value, at);
         return at + value.length;
       }
-      return writeKeyValue(out, at, keys.keyOfRow(i), keyValueFields(i), value);
+      return writeKeyValue(output, at, keys.keyOfRow(i), keyValueFields(i), value);
     },
   };
 }
@@ -150,9 +150,9 @@ class ExpandedKeys {
     const start = this.#end;
     const end = start + shared + walk.restSize;
     if (end > this.#bytes.length) {
-      const more = new Uint8Array(Math.max(end, this.#bytes.length * 2));
-      more.set(this.#bytes);
-      this.#bytes = more;
+      const grownBytes = new Uint8Array(Math.max(end, this.#bytes.length * 2));
+      grownBytes.set(this.#bytes);
+      this.#bytes = grownBytes;
     }
     this.#bytes.copyWithin(start, this.#lastStart, this.#lastStart + shared);
     walk.writeKeySuffix(this.#bytes, start + shared);
@@ -278,10 +278,10 @@ export class RowCursor {
   }
 
   /** Writes the suffix of the current key. */
-  writeKeySuffix(out: Uint8Array, offset: number): void {
+  writeKeySuffix(output: Uint8Array, offset: number): void {
     const start = this.#restAt;
     // Suffixes are short, so a loop is faster than a `set` call for each row.
-    for (let i = 0; i < this.restSize; i++) out[offset + i] = this.#rests[start + i]!;
+    for (let i = 0; i < this.restSize; i++) output[offset + i] = this.#rests[start + i]!;
   }
 
   /**
@@ -293,14 +293,14 @@ export class RowCursor {
   advanceKey(key: Uint8Array, size: number): number {
     const { shared, restSize } = this;
     const [rests, start] = [this.#rests, this.#restAt];
-    const most = Math.min(size - shared, restSize);
+    const maxLength = Math.min(size - shared, restSize);
     let i = 0;
-    while (i < most && key[shared + i] === rests[start + i]) i++;
-    const common = shared + i;
-    if (i < most ? rests[start + i]! < key[common]! : common < size)
+    while (i < maxLength && key[shared + i] === rests[start + i]) i++;
+    const commonLength = shared + i;
+    if (i < maxLength ? rests[start + i]! < key[commonLength]! : commonLength < size)
       throw this.#reader.malformedError('its keys are not in order');
     for (; i < restSize; i++) key[shared + i] = rests[start + i]!;
-    return common;
+    return commonLength;
   }
 
   /** @returns false after the last row */

@@ -82,7 +82,7 @@ export function encodeRowsPayload(
   const values = allocate(parsed.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
 
   let previous: Uint8Array = new Uint8Array(0);
-  let filled = 0;
+  let filledBytes = 0;
   for (const row of parsed) {
     flags.u8(row.flags);
     const shared = sharedPrefixLength(previous, row.keyBytes);
@@ -99,8 +99,8 @@ export function encodeRowsPayload(
     if (row.flags & ROW_LEASE) lease.u64(row.lease);
     const size = row.valueEnd - row.valueStart;
     lengths.varint(size);
-    values.set(rows.bytes.subarray(row.valueStart, row.valueEnd), filled);
-    filled += size;
+    values.set(rows.bytes.subarray(row.valueStart, row.valueEnd), filledBytes);
+    filledBytes += size;
   }
 
   const index = new ByteWriter(parsed.length * 64)
@@ -113,7 +113,7 @@ export function encodeRowsPayload(
 }
 
 function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
-  const all: ParsedRow[] = [];
+  const parsedRows: ParsedRow[] = [];
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const fields = emptyFields();
   let at = 0;
@@ -146,10 +146,10 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
     } else {
       row.flags |= ROW_RAW;
     }
-    all.push(row);
+    parsedRows.push(row);
     at = end;
   }
-  return all;
+  return parsedRows;
 }
 
 /**
@@ -170,16 +170,16 @@ function fitsColumns(row: ParsedRow, fields: ReturnType<typeof emptyFields>): bo
 }
 
 /**
- * Returns the length of the common prefix, up to `most`.
+ * Returns the length of the common prefix, up to `maxLength`.
  * @param from the number of leading bytes that are already known to be equal
  */
 export function sharedPrefixLength(
   a: Uint8Array,
   b: Uint8Array,
-  most = Math.min(a.length, b.length),
+  maxLength = Math.min(a.length, b.length),
   from = 0,
 ): number {
   let shared = from;
-  while (shared < most && a[shared] === b[shared]) shared++;
+  while (shared < maxLength && a[shared] === b[shared]) shared++;
   return shared;
 }

@@ -60,19 +60,19 @@ const VERSION = 1;
  */
 const MAX_CHUNK_ROWS = 1 << 20;
 
-export function encodeSnapshotMap(map: SnapshotMap, needs: readonly NeededObject[]): Uint8Array {
-  const need = new Map(needs.map((object, i) => [object.digest, i]));
+export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly NeededObject[]): Uint8Array {
+  const indexByDigest = new Map(neededObjects.map((object, i) => [object.digest, i]));
   const table = new Map(map.tables.map((each, i) => [each.digest, i]));
-  const indexOf = (digest: string, among = need): number => {
-    const found = among.get(digest);
-    if (found === undefined) throw new RangeError(`object ${digest} is not among those the snapshot needs`);
-    return found;
+  const indexOf = (digest: string, among = indexByDigest): number => {
+    const index = among.get(digest);
+    if (index === undefined) throw new RangeError(`object ${digest} is not among those the snapshot needs`);
+    return index;
   };
-  const out = new ByteWriter(1024).u8(VERSION).varint(map.tables.length);
-  for (const each of map.tables) out.varint(indexOf(each.digest));
-  out.varint(map.rowChunks.length);
+  const writer = new ByteWriter(1024).u8(VERSION).varint(map.tables.length);
+  for (const each of map.tables) writer.varint(indexOf(each.digest));
+  writer.varint(map.rowChunks.length);
   for (const chunk of map.rowChunks) {
-    out
+    writer
       .varint(indexOf(chunk.digest))
       .varint(indexOf(chunk.table, table))
       .varint(chunk.section)
@@ -80,17 +80,17 @@ export function encodeSnapshotMap(map: SnapshotMap, needs: readonly NeededObject
       .varint(chunk.plainBytes)
       .varint(chunk.firstMain)
       .varint(chunk.firstSub);
-    if (chunk.live === undefined) out.u8(0);
-    else out.u8(1).raw(chunk.live);
+    if (chunk.live === undefined) writer.u8(0);
+    else writer.u8(1).raw(chunk.live);
   }
-  out.varint(map.bucketChunks.length);
-  for (const each of map.bucketChunks) out.varint(indexOf(each.digest));
-  return out.finish();
+  writer.varint(map.bucketChunks.length);
+  for (const each of map.bucketChunks) writer.varint(indexOf(each.digest));
+  return writer.finish();
 }
 
 /** @throws KlosetStoreError `object.malformed`, `store.newer-format`. */
-export function decodeSnapshotMap(plain: Uint8Array, needs: readonly NeededObject[]): SnapshotMap {
-  const reader = new ByteReader(plain, 'a snapshot record');
+export function decodeSnapshotMap(plaintext: Uint8Array, neededObjects: readonly NeededObject[]): SnapshotMap {
+  const reader = new ByteReader(plaintext, 'a snapshot record');
   const version = reader.u8();
   if (version < VERSION) throw reader.malformedError('its format version is invalid');
   if (version > VERSION) {
@@ -99,14 +99,14 @@ export function decodeSnapshotMap(plain: Uint8Array, needs: readonly NeededObjec
     });
   }
   const readNeededObject = (kind: NeededObject['kind']): NeededObject => {
-    const object = needs[reader.varint()];
+    const object = neededObjects[reader.varint()];
     if (object?.kind !== kind) throw reader.malformedError(`it points to a ${kind} that it does not list`);
     return object;
   };
   /** Each object is listed only once, so a higher count is an attempt to exhaust memory. */
   const readObjectCount = (unit: number): number => {
     const count = reader.itemCount(unit);
-    if (count > needs.length)
+    if (count > neededObjects.length)
       throw reader.malformedError('its map has more entries than its list of needed objects');
     return count;
   };
@@ -140,9 +140,9 @@ export function decodeSnapshotMap(plain: Uint8Array, needs: readonly NeededObjec
 }
 
 function readLiveMap(reader: ByteReader, rows: number): Uint8Array | undefined {
-  const some = reader.u8();
-  if (some === 0) return undefined;
-  if (some !== 1) throw reader.malformedError('a live map is of an unknown kind');
+  const liveMapTag = reader.u8();
+  if (liveMapTag === 0) return undefined;
+  if (liveMapTag !== 1) throw reader.malformedError('a live map is of an unknown kind');
   const bits = reader.raw(Math.ceil(rows / 8));
   if (rows % 8 !== 0 && bits.at(-1)! >>> (rows % 8) !== 0) {
     throw reader.malformedError('a live map has more rows than its chunk');

@@ -94,8 +94,8 @@ export async function readAnnouncement(
   const name = epochName(epoch);
   try {
     return await readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) => {
-      const { epoch: by, body } = verifySignedObject(before, undefined, announcementKind(epoch), bytes, name);
-      const fields = by === before.epoch ? parseAnnouncement(body) : undefined;
+      const { epoch: signingEpoch, body } = verifySignedObject(before, undefined, announcementKind(epoch), bytes, name);
+      const fields = signingEpoch === before.epoch ? parseAnnouncement(body) : undefined;
       return fields === undefined
         ? 'another'
         : { ...fields, isByOwner: isSignedByOwner(before, epoch, fields) };
@@ -121,23 +121,23 @@ export async function readEpochStartTimes(
   store: Store,
   epochs: readonly number[],
 ): Promise<Map<number, string>> {
-  const begun = new Map<number, string>();
+  const startsByEpoch = new Map<number, string>();
   for (const epoch of epochs) {
     const name = epochName(epoch);
-    const reading = readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) =>
+    const pendingRead = readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) =>
       parseAnnouncement(parseSignedObject('KLM', bytes, name).body),
     );
-    const fields = await ignoreObjectError(reading);
-    if (fields !== undefined) begun.set(epoch, fields.begins);
+    const fields = await ignoreObjectError(pendingRead);
+    if (fields !== undefined) startsByEpoch.set(epoch, fields.begins);
   }
   // A later rotation ends the overlap of an earlier one, so no epoch begins after its successor.
   let next: string | undefined;
-  for (const epoch of [...begun.keys()].sort((a, b) => b - a)) {
-    const begins = begun.get(epoch)!;
+  for (const epoch of [...startsByEpoch.keys()].sort((a, b) => b - a)) {
+    const begins = startsByEpoch.get(epoch)!;
     if (next === undefined || Date.parse(begins) < Date.parse(next)) next = begins;
-    begun.set(epoch, next);
+    startsByEpoch.set(epoch, next);
   }
-  return begun;
+  return startsByEpoch;
 }
 
 function parseAnnouncement(body: Uint8Array): AnnouncementFields | undefined {
@@ -163,11 +163,11 @@ async function findAnnouncementMismatch(
   bundle: MasterBundle,
   epoch: number,
 ): Promise<'owner' | 'unverified' | undefined> {
-  const found = await readAnnouncement(store, ringAtEpoch(bundle, epoch - 1), epoch);
-  if (found === undefined || found === 'damaged') return undefined;
-  if (found === 'another') return 'unverified';
-  if (found.keeperPublicKey === buildAnnouncement(bundle, epoch).keeperPublicKey) return undefined;
-  return found.isByOwner ? 'owner' : 'unverified';
+  const announcement = await readAnnouncement(store, ringAtEpoch(bundle, epoch - 1), epoch);
+  if (announcement === undefined || announcement === 'damaged') return undefined;
+  if (announcement === 'another') return 'unverified';
+  if (announcement.keeperPublicKey === buildAnnouncement(bundle, epoch).keeperPublicKey) return undefined;
+  return announcement.isByOwner ? 'owner' : 'unverified';
 }
 
 /**
@@ -186,15 +186,15 @@ export async function requireKeysMatchAnnouncements(
   trustedSigner: 'any' | 'owner' = 'any',
 ): Promise<void> {
   for (const { epoch } of bundle.epochs.slice(1)) {
-    const by = await findAnnouncementMismatch(store, bundle, epoch);
-    if (by === undefined || (by === 'unverified' && trustedSigner === 'owner')) continue;
+    const mismatch = await findAnnouncementMismatch(store, bundle, epoch);
+    if (mismatch === undefined || (mismatch === 'unverified' && trustedSigner === 'owner')) continue;
     throw new KlosetStoreError(
       'key.not-announced',
       `The keys for epoch ${epoch} in the key file ${file} differ from those announced in ${epochName(epoch)}. One of the two was written by someone who is no longer an owner.`,
       {
         advice:
           "Find out who can write to the store. If you are sure that the key file is right, delete the announcement with your storage provider's tools.",
-        context: { object: epochName(epoch), isByOwner: by === 'owner' },
+        context: { object: epochName(epoch), isByOwner: mismatch === 'owner' },
       },
     );
   }
@@ -210,7 +210,7 @@ export async function findNextEpochAnnouncer(
   store: Store,
   bundle: MasterBundle,
 ): Promise<'owner' | 'unverified' | undefined> {
-  const found = await readAnnouncement(store, ringAtEpoch(bundle, bundle.current), bundle.current + 1);
-  if (found === undefined || typeof found === 'string') return undefined;
-  return found.isByOwner ? 'owner' : 'unverified';
+  const announcement = await readAnnouncement(store, ringAtEpoch(bundle, bundle.current), bundle.current + 1);
+  if (announcement === undefined || typeof announcement === 'string') return undefined;
+  return announcement.isByOwner ? 'owner' : 'unverified';
 }

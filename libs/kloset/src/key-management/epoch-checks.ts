@@ -63,14 +63,14 @@ async function requireNoLaterEpochInStore(
   warn: (sentence: string) => void,
 ): Promise<void> {
   const next = ring.epoch + 1;
-  const found = await readAnnouncement(store, ring, next);
-  if (found === undefined || typeof found === 'string') return;
-  if (!isAnnouncementTrusted(ring, found)) {
+  const announcement = await readAnnouncement(store, ring, next);
+  if (announcement === undefined || typeof announcement === 'string') return;
+  if (!isAnnouncementTrusted(ring, announcement)) {
     warn(unsignedAnnouncementWarning(epochName(next)));
     return;
   }
   const now = await store.storage.now();
-  requireKeysValid(ring, found.begins, { begun: now, now, warn });
+  requireKeysValid(ring, announcement.begins, { begun: now, now, warn });
 }
 
 /**
@@ -171,8 +171,8 @@ function requireKeysValid(
     );
     return;
   }
-  const nothing = ring.role === 'keeper' ? 'nothing was changed' : 'nothing was stored';
-  throw new KlosetStoreError('key.ended', `${rotated} at ${end.toISOString()}; ${nothing}.`, {
+  const outcomeText = ring.role === 'keeper' ? 'nothing was changed' : 'nothing was stored';
+  throw new KlosetStoreError('key.ended', `${rotated} at ${end.toISOString()}; ${outcomeText}.`, {
     advice: `${renewalAdvice(ring)[0]!.toUpperCase()}${renewalAdvice(ring).slice(1)}.`,
     context: { epoch: ring.epoch, newest: next },
   });
@@ -180,6 +180,6 @@ function requireKeysValid(
 
 function renewalAdvice({ role, clusterOnly }: KeyRing): string {
   if (role === 'owner') return 'ask another owner to add you again with `etcd-kloset keys add`';
-  const only = clusterOnly === undefined ? '' : ` --cluster ${JSON.stringify(clusterOnly.name)}`;
-  return `ask the store's owner to create a new one with \`etcd-kloset keys ${role}${only}\``;
+  const clusterFlag = clusterOnly === undefined ? '' : ` --cluster ${JSON.stringify(clusterOnly.name)}`;
+  return `ask the store's owner to create a new one with \`etcd-kloset keys ${role}${clusterFlag}\``;
 }

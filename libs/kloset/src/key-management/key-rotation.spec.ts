@@ -337,18 +337,18 @@ const legacyRing = (credential: Credential): KeyRing =>
  * @param next the owner's new keys. If omitted, the announcement is a forgery
  */
 async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<void> {
-  const keeper = createCredentialRing(issueMaintenanceCredential(by));
+  const maintenanceRing = createCredentialRing(issueMaintenanceCredential(by));
   const id = epochId(by.current + 1);
   const { created = new Date(0).toISOString() } = next?.epochs.at(-1) ?? {};
   const keeperPublicKey = next === undefined ? 'any' : ownerRing(next).keeperPublicKey(next.current);
   const words = { begins: created, keeperPublicKey: Buffer.from(keeperPublicKey).toString('base64url') };
   const body = Buffer.from(JSON.stringify({ format: 1, ...words }));
-  const object = signObject(keeper, undefined, { magic: 'KLM', kind: 'epoch', id }, body);
+  const object = signObject(maintenanceRing, undefined, { magic: 'KLM', kind: 'epoch', id }, body);
   await test.storage.delete(epochName(by.current + 1));
   await test.storage.put(epochName(by.current + 1), object);
   const { id: cluster } = clusterByName(test.store, test.ring, 'prod');
   await test.storage.delete(markerName(cluster, 'epoch', id));
-  await putMarker(clusterById(test.store, keeper, cluster), 'epoch', id, words, new Date());
+  await putMarker(clusterById(test.store, maintenanceRing, cluster), 'epoch', id, words, new Date());
 }
 
 /** Rotates the keys as `keys rotate` did in earlier releases. */
@@ -389,8 +389,8 @@ describe('an announcement forged with a stolen maintenance key', () => {
     await announceLegacy(test.bundle);
     const old = issueWriterCredential(test.bundle, 'prod');
     expect(await canWrite(legacyRing(old))).toBe(false);
-    const keeper = legacyRing(issueMaintenanceCredential(test.bundle));
-    expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, keeper, warn))).toBe(
+    const maintenanceRing = legacyRing(issueMaintenanceCredential(test.bundle));
+    expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, maintenanceRing, warn))).toBe(
       'key.ended',
     );
     const store = { ...test.store, warn };

@@ -104,11 +104,11 @@ async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Pr
     const body = Buffer.from(JSON.stringify({ format: 1, ...fields }));
     const object = signObject(before, undefined, announcementKind(epoch), body);
     if ((await putObject(store, epochName(epoch), object)) === 'created') continue;
-    const found = await readAnnouncement(store, before, epoch);
-    if (found === undefined) continue;
-    if (typeof found !== 'string' && found.isByOwner) {
-      const isOfAnother = found.keeperPublicKey !== fields.keeperPublicKey;
-      if (isOfAnother || found.begins === fields.begins) continue;
+    const announcement = await readAnnouncement(store, before, epoch);
+    if (announcement === undefined) continue;
+    if (typeof announcement !== 'string' && announcement.isByOwner) {
+      const isOfAnother = announcement.keeperPublicKey !== fields.keeperPublicKey;
+      if (isOfAnother || announcement.begins === fields.begins) continue;
     }
     try {
       await store.storage.delete(epochName(epoch));

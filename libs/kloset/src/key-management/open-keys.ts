@@ -51,17 +51,17 @@ export async function readKeyFiles(
   signal?: AbortSignal,
   onRecovered?: Store['onRecovered'],
 ): Promise<StoredKeyFile[]> {
-  const listed: ObjectInfo[] = [];
+  const listedFiles: ObjectInfo[] = [];
   const markers = new Map<string, string>();
   for await (const each of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
     const removed = parseRemovalMarkerName(each.name.slice(KEYS_PREFIX.length));
-    if (removed === undefined) listed.push(each);
+    if (removed === undefined) listedFiles.push(each);
     else markers.set(removed, each.name);
   }
   const unreadable: StorageError[] = [];
   const removalMarkerFor = (name: string): string | undefined =>
     markers.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
-  const read = async ({ name }: ObjectInfo): Promise<StoredKeyFile> => {
+  const loadKeyFile = async ({ name }: ObjectInfo): Promise<StoredKeyFile> => {
     try {
       const file = await readKeyFile({ storage, onRecovered }, name, signal);
       const removalMarker = removalMarkerFor(name);
@@ -74,16 +74,16 @@ export async function readKeyFiles(
       return emptyKeyFile(name);
     }
   };
-  const held = new Map<string, StoredKeyFile>();
+  const filesByName = new Map<string, StoredKeyFile>();
   let bytes = 0;
   // Real key files are small, so reading the smallest first defeats an attacker who adds many large ones.
-  const smallestFirst = listed.toSorted((a, b) => a.size - b.size);
-  for await (const { item, result } of mapInOrder(smallestFirst, READ_CONCURRENCY, read)) {
+  const smallestFirst = listedFiles.toSorted((a, b) => a.size - b.size);
+  for await (const { item, result } of mapInOrder(smallestFirst, READ_CONCURRENCY, loadKeyFile)) {
     bytes += result.bytes.length;
     if (bytes > MAX_KEY_FILES_BYTES) break;
-    held.set(item.name, result);
+    filesByName.set(item.name, result);
   }
-  const files = listed.map(({ name }) => held.get(name) ?? emptyKeyFile(name));
+  const files = listedFiles.map(({ name }) => filesByName.get(name) ?? emptyKeyFile(name));
   if (unreadable.length > 0 && unreadable.length === files.length) throw unreadable[0]!;
   if (files.length > 0 || onRecovered === undefined) return files;
   // Owners cannot remove the last key file, so something else deleted them all. Try their older versions.
@@ -146,16 +146,16 @@ export async function readOwnerSecrets(
   const identities: string[] = [];
   const stores: string[] = [];
   for (const file of identityFiles) {
-    const read = await readIdentityFile(file);
-    read.warnings.forEach(onWarning);
-    identities.push(...read.identities);
-    stores.push(...(read.stores ?? []));
+    const identityFile = await readIdentityFile(file);
+    identityFile.warnings.forEach(onWarning);
+    identities.push(...identityFile.identities);
+    stores.push(...(identityFile.stores ?? []));
   }
   const passphrases: string[] = [];
   for (const file of passphraseFiles) {
-    const read = await readPassphraseFile(file);
-    read.warnings.forEach(onWarning);
-    passphrases.push(read.passphrase);
+    const passphraseFile = await readPassphraseFile(file);
+    passphraseFile.warnings.forEach(onWarning);
+    passphrases.push(passphraseFile.passphrase);
   }
   return { identities, passphrases, ...(stores.length > 0 && { stores }) };
 }
@@ -174,16 +174,16 @@ export async function openOwnerKeys(
   signal?: AbortSignal,
   files = readKeyFiles(store.storage, signal, store.onRecovered),
 ): Promise<MasterBundle> {
-  const held = await files;
-  const bundle = await openStoredKeyFiles(store, held, secrets, signal);
+  const storedFiles = await files;
+  const bundle = await openStoredKeyFiles(store, storedFiles, secrets, signal);
   const announcedBy = await findNextEpochAnnouncer(store, bundle);
   if (announcedBy === undefined) return bundle;
   const next = bundle.current + 1;
-  const exists = held.some(
+  const exists = storedFiles.some(
     ({ name, bytes }) => epochOfKeyFile(name) === next && isIntactRootFile(KEYS_PREFIX + name, bytes),
   );
-  const newer = exists ? undefined : await openLostKeyFiles(store, held, secrets, signal);
-  if (newer !== undefined && newer.current > bundle.current) return newer;
+  const newerBundle = exists ? undefined : await openLostKeyFiles(store, storedFiles, secrets, signal);
+  if (newerBundle !== undefined && newerBundle.current > bundle.current) return newerBundle;
   if (announcedBy !== 'owner') {
     store.warn?.(
       `${unsignedAnnouncementWarning(epochName(next))} If an owner did rotate the keys, first restore the key file of epoch ${next} from a copy of the store, or ask another owner to add you again.`,
@@ -201,21 +201,21 @@ export async function openOwnerKeys(
 
 async function openStoredKeyFiles(
   store: Store,
-  held: readonly StoredKeyFile[],
+  storedFiles: readonly StoredKeyFile[],
   secrets: OwnerSecrets,
   signal: AbortSignal | undefined,
 ): Promise<MasterBundle> {
   try {
     return await openKeysThatMatchAnnouncements(
       store,
-      held.filter(({ removalMarker }) => removalMarker === undefined),
+      storedFiles.filter(({ removalMarker }) => removalMarker === undefined),
       secrets,
     );
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || error.code === 'key.needs-owner') throw error;
     const bundle =
-      (await openRemovedKeyFiles(held, secrets, store)) ??
-      (await openLostKeyFiles(store, held, secrets, signal));
+      (await openRemovedKeyFiles(storedFiles, secrets, store)) ??
+      (await openLostKeyFiles(store, storedFiles, secrets, signal));
     if (bundle === undefined) throw error;
     return bundle;
   }
@@ -232,7 +232,7 @@ async function openKeysThatMatchAnnouncements(
   secrets: OwnerSecrets,
 ): Promise<MasterBundle> {
   const doubtful = new Set<string>();
-  const opened = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
+  const openedBundle = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
     try {
       await requireKeysMatchAnnouncements(store, bundle, file);
     } catch (error) {
@@ -244,18 +244,18 @@ async function openKeysThatMatchAnnouncements(
     if (doubtful.size === 0) throw error;
     return undefined;
   });
-  if (doubtful.size === 0) return opened!;
+  if (doubtful.size === 0) return openedBundle!;
   const serializeKeys = ({ epochs }: MasterBundle, upTo: number): string =>
     JSON.stringify(epochs.slice(0, upTo).map(({ keeperKey }) => Buffer.from(keeperKey).toString('hex')));
-  const all = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
+  const fullBundle = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
     await requireKeysMatchAnnouncements(store, bundle, file, 'owner');
-    const shared = Math.min(bundle.epochs.length, opened?.epochs.length ?? 0);
-    if (opened !== undefined && serializeKeys(bundle, shared) !== serializeKeys(opened, shared))
+    const shared = Math.min(bundle.epochs.length, openedBundle?.epochs.length ?? 0);
+    if (openedBundle !== undefined && serializeKeys(bundle, shared) !== serializeKeys(openedBundle, shared))
       await requireKeysMatchAnnouncements(store, bundle, file);
   });
-  if (all.current > (opened?.current ?? 0))
+  if (fullBundle.current > (openedBundle?.current ?? 0))
     for (const name of doubtful) store.warn?.(unsignedAnnouncementWarning(name));
-  return all;
+  return fullBundle;
 }
 
 /**
@@ -263,11 +263,11 @@ async function openKeysThatMatchAnnouncements(
  * @throws `key.removed`
  */
 async function openRemovedKeyFiles(
-  held: readonly StoredKeyFile[],
+  storedFiles: readonly StoredKeyFile[],
   secrets: OwnerSecrets,
   store: Store,
 ): Promise<MasterBundle | undefined> {
-  for (const { removalMarker, ...file } of held) {
+  for (const { removalMarker, ...file } of storedFiles) {
     const bundle = removalMarker && (await tryOpenKeyFiles([file], secrets, store));
     if (bundle === undefined) continue;
     const time = verifyRemovalMarker(bundle, removalMarker!);
@@ -283,36 +283,36 @@ async function openRemovedKeyFiles(
 
 async function openLostKeyFiles(
   store: Store,
-  held: readonly StoredKeyFile[],
+  storedFiles: readonly StoredKeyFile[],
   secrets: OwnerSecrets,
   signal: AbortSignal | undefined,
 ): Promise<MasterBundle | undefined> {
   const { storage } = store;
-  let lost: ReadonlyMap<string, Buffer>;
+  let lostFiles: ReadonlyMap<string, Buffer>;
   try {
     const copies = await findRootCopies(storage, [store.id], signal);
     const damaged = new Set(
-      held
+      storedFiles
         .map(({ name, bytes }) => [KEYS_PREFIX + name, bytes] as const)
         .filter((each) => !isIntactRootFile(...each))
         .map(([name]) => name),
     );
     const names = (await listRootFiles(storage, signal)).map(({ name }) => name);
-    lost = findLostRootFiles(copies, new Set(names.filter((name) => !damaged.has(name))));
+    lostFiles = findLostRootFiles(copies, new Set(names.filter((name) => !damaged.has(name))));
   } catch (error) {
     if (isObjectError(error)) return undefined;
     throw error;
   }
-  if (lost.size === 0) return undefined;
-  const files = Array.from(lost, ([name, bytes]) => ({ name: name.slice(KEYS_PREFIX.length), bytes }));
+  if (lostFiles.size === 0) return undefined;
+  const files = Array.from(lostFiles, ([name, bytes]) => ({ name: name.slice(KEYS_PREFIX.length), bytes }));
   // An epoch's key file is encrypted with the previous epoch's keys, so the existing files are needed too.
-  const whole = held.filter(
-    ({ name, removalMarker }) => removalMarker === undefined && !lost.has(KEYS_PREFIX + name),
+  const intactFiles = storedFiles.filter(
+    ({ name, removalMarker }) => removalMarker === undefined && !lostFiles.has(KEYS_PREFIX + name),
   );
-  const bundle = await tryOpenKeyFiles([...whole, ...files], secrets, store);
+  const bundle = await tryOpenKeyFiles([...intactFiles, ...files], secrets, store);
   // If `kloset.json` is also lost, `store.restoreRootFiles` restores all root files together later.
   if (bundle === undefined || store.restoreRootFiles !== undefined) return bundle;
-  await writeBackRootFiles(store, lost, signal);
+  await writeBackRootFiles(store, lostFiles, signal);
   return bundle;
 }
 

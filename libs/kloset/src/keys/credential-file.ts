@@ -51,10 +51,10 @@ export function parseCredential(text: string, name: string): Credential {
     .split(/\r\n?|\n/)
     .map((line) => line.trim())
     .filter((line) => line !== '' && !line.startsWith('#'));
-  const [line, ...more] = lines;
+  const [line, ...extraLines] = lines;
   if (line === undefined) throw unreadableKeyError(`The key file ${name}`, 'it contains no key');
   if (!line.startsWith('ETCD-KLOSET-')) throw wrongKindError(name, line);
-  if (more.length > 0) {
+  if (extraLines.length > 0) {
     throw unreadableKeyError(`The key file ${name}`, 'it has more than one line that is not a comment');
   }
   const match = KEY_LINE.exec(line);
@@ -63,10 +63,10 @@ export function parseCredential(text: string, name: string): Credential {
   }
   const [, kind, format, payload] = match;
   requireFormat(Number(format), `The key file ${name}`);
-  const what = `The ${kind === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
-  const fields = parseFields(verifyAndExtractJson(Buffer.from(payload!, 'base64url'), what), what);
+  const description = `The ${kind === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
+  const fields = parseFields(verifyAndExtractJson(Buffer.from(payload!, 'base64url'), description), description);
   const credential = kind === 'WRITER' ? parseWriterCredential(fields) : parseMaintenanceCredential(fields);
-  requireEpochs(credential, what);
+  requireEpochs(credential, description);
   return credential;
 }
 
@@ -93,14 +93,14 @@ export async function readCredentialFile(
   return { credential: parseCredential(text, file), warnings };
 }
 
-function verifyAndExtractJson(payload: Buffer, what: string): Uint8Array {
+function verifyAndExtractJson(payload: Buffer, description: string): Uint8Array {
   const length = payload.length < LENGTH_BYTES ? Infinity : payload.readUInt32BE(0);
   const end = LENGTH_BYTES + length;
-  if (payload.length < end + CHECKSUM_BYTES) throw unreadableKeyError(what, 'it is truncated');
-  if (payload.length > end + CHECKSUM_BYTES) throw unreadableKeyError(what, 'it has trailing data');
+  if (payload.length < end + CHECKSUM_BYTES) throw unreadableKeyError(description, 'it is truncated');
+  if (payload.length > end + CHECKSUM_BYTES) throw unreadableKeyError(description, 'it has trailing data');
   const json = payload.subarray(LENGTH_BYTES, end);
   if (!checksum(json).equals(payload.subarray(end))) {
-    throw unreadableKeyError(what, 'it was altered: its checksum does not match');
+    throw unreadableKeyError(description, 'it was altered: its checksum does not match');
   }
   return json;
 }

@@ -11,7 +11,7 @@ const bundle = createMasterBundle();
 const owner = ownerRing(bundle);
 const writer = createCredentialRing(issueWriterCredential(bundle));
 const prodWriter = createCredentialRing(issueWriterCredential(bundle, 'prod'));
-const keeper = createCredentialRing(issueMaintenanceCredential(bundle));
+const maintenanceRing = createCredentialRing(issueMaintenanceCredential(bundle));
 const prod = owner.clusterIdOf('prod');
 const test = owner.clusterIdOf('test');
 
@@ -27,7 +27,7 @@ const contextIn = (cluster: string, kind: string, epoch = 1): ObjectContext => (
 describe('the key roles', () => {
   it('derive the same folder id for a cluster in every epoch', () => {
     const rotated = ownerRing(addEpoch(bundle));
-    for (const ring of [owner, writer, prodWriter, keeper, rotated]) {
+    for (const ring of [owner, writer, prodWriter, maintenanceRing, rotated]) {
       expect(ring.clusterIdOf('prod')).toBe(prod);
     }
     expect(prod).toMatch(/^[0-9a-f]{32}$/);
@@ -36,17 +36,17 @@ describe('the key roles', () => {
 
   it('can all decrypt a cluster’s metadata, except for writers of other clusters', async () => {
     const context = contextIn(prod, 'snapshot');
-    const rings = [owner, writer, prodWriter, keeper];
+    const rings = [owner, writer, prodWriter, maintenanceRing];
     for (const from of rings) {
-      const sealed = encryptMetadata({ key: from.metadataKey(prod, 1), context }, Buffer.from('record'));
+      const ciphertext = encryptMetadata({ key: from.metadataKey(prod, 1), context }, Buffer.from('record'));
       for (const to of rings) {
-        const plain = decryptMetadata({ key: to.metadataKey(prod, 1), context }, sealed);
+        const plain = decryptMetadata({ key: to.metadataKey(prod, 1), context }, ciphertext);
         expect(Buffer.from(plain).toString()).toBe('record');
       }
       const testWriter = createCredentialRing(issueWriterCredential(bundle, 'test'));
       expect(await captureErrorCode(() => testWriter.metadataKey(prod, 1))).toBe('key.wrong-cluster');
       const wrongKey = testWriter.metadataKey(test, 1);
-      expect(await captureErrorCode(() => decryptMetadata({ key: wrongKey, context }, sealed))).toBe(
+      expect(await captureErrorCode(() => decryptMetadata({ key: wrongKey, context }, ciphertext))).toBe(
         'seal.does-not-open',
       );
     }
@@ -61,16 +61,16 @@ describe('the key roles', () => {
       const opener = createSectionDecrypter(owner.dataPrivateKey(1), enc, context, 1);
       expect(Buffer.from(opener.open(0, sealed[0]!)).toString()).toBe('rows');
     }
-    for (const ring of [writer, prodWriter, keeper]) {
+    for (const ring of [writer, prodWriter, maintenanceRing]) {
       expect(await captureErrorCode(() => ring.dataPrivateKey(1))).toBe('key.needs-owner');
     }
   });
 
   it('let only owner and maintenance keys sign markers, and every key verify them', async () => {
     const context = contextIn(prod, 'forgotten');
-    for (const from of [owner, keeper]) {
+    for (const from of [owner, maintenanceRing]) {
       const signature = signInContext(from.keeperKey(1), context, Buffer.from('old'));
-      for (const to of [owner, writer, prodWriter, keeper]) {
+      for (const to of [owner, writer, prodWriter, maintenanceRing]) {
         const check = (): unknown =>
           verifySignature(to.keeperPublicKey(1), context, Buffer.from('old'), signature);
         expect(await captureErrorCode(check)).toBe('it did not fail');
@@ -83,8 +83,8 @@ describe('the key roles', () => {
   it('give the row hash key to owners and writers, but not to maintenance keys', async () => {
     expect(writer.idKey(prod, 1)).toEqual(owner.idKey(prod, 1));
     expect(prodWriter.idKey(prod, 1)).toEqual(owner.idKey(prod, 1));
-    expect(await captureErrorCode(() => keeper.idKey(prod, 1))).toBe('key.needs-writer');
-    expect(await captureErrorCode(() => keeper.dataPublicKey(1))).toBe('key.needs-writer');
+    expect(await captureErrorCode(() => maintenanceRing.idKey(prod, 1))).toBe('key.needs-writer');
+    expect(await captureErrorCode(() => maintenanceRing.dataPublicKey(1))).toBe('key.needs-writer');
   });
 
   it('restrict a single-cluster writer to its cluster', async () => {
@@ -136,7 +136,7 @@ describe('a rotation', () => {
 
   it('keeps older objects readable for the owner and for new credentials', () => {
     const context = contextIn(prod, 'table');
-    const sealed = encryptMetadata({ key: writer.metadataKey(prod, 1), context }, Buffer.from('table'));
+    const ciphertext = encryptMetadata({ key: writer.metadataKey(prod, 1), context }, Buffer.from('table'));
     const chunk = encryptSections(writer.dataPublicKey(1), context, [{ plain: Buffer.from('rows') }]);
     const after = ownerRing(rotated);
     expect(after.epoch).toBe(2);
@@ -148,19 +148,19 @@ describe('a rotation', () => {
       createCredentialRing(issueMaintenanceCredential(rotated)),
     ]) {
       expect(ring.epochs.map(({ epoch }) => epoch)).toEqual([1, 2]);
-      const plain = decryptMetadata({ key: ring.metadataKey(prod, 1), context }, sealed);
+      const plain = decryptMetadata({ key: ring.metadataKey(prod, 1), context }, ciphertext);
       expect(Buffer.from(plain).toString()).toBe('table');
     }
   });
 
   it('prevents old credentials from reading new objects', async () => {
-    for (const ring of [writer, prodWriter, keeper]) {
+    for (const ring of [writer, prodWriter, maintenanceRing]) {
       expect(await captureErrorCode(() => ring.metadataKey(prod, 2))).toBe('key.epoch');
       expect(await captureErrorCode(() => ring.keeperPublicKey(2))).toBe('key.epoch');
     }
     const context = contextIn(prod, 'table', 2);
-    const sealed = encryptMetadata({ key: ownerRing(rotated).metadataKey(prod, 2), context }, Buffer.of(1));
-    const open = (): unknown => decryptMetadata({ key: writer.metadataKey(prod, 1), context }, sealed);
+    const ciphertext = encryptMetadata({ key: ownerRing(rotated).metadataKey(prod, 2), context }, Buffer.of(1));
+    const open = (): unknown => decryptMetadata({ key: writer.metadataKey(prod, 1), context }, ciphertext);
     expect(await captureErrorCode(open)).toBe('seal.does-not-open');
   });
 

@@ -14,65 +14,65 @@ export interface Fields {
   has(name: string): boolean;
 }
 
-/** @param what names the document in errors, such as "The writer key in w.key". */
-export function parseFields(json: Uint8Array, what: string): Fields {
+/** @param description names the document in errors, such as "The writer key in w.key". */
+export function parseFields(json: Uint8Array, description: string): Fields {
   let value: unknown;
   try {
     value = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(json));
   } catch {
     // Omit the cause, because it would quote the secret text.
-    throw unreadableKeyError(what, 'it is not JSON');
+    throw unreadableKeyError(description, 'it is not JSON');
   }
-  return createFieldReader(value, what);
+  return createFieldReader(value, description);
 }
 
-function createFieldReader(value: unknown, what: string): Fields {
+function createFieldReader(value: unknown, description: string): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw unreadableKeyError(what, 'a JSON object is missing');
+    throw unreadableKeyError(description, 'a JSON object is missing');
   }
   const object = value as Readonly<Record<string, unknown>>;
-  const has = (name: string): boolean => Object.hasOwn(object, name);
-  const get = (name: string): unknown => (has(name) ? object[name] : undefined);
+  const hasField = (name: string): boolean => Object.hasOwn(object, name);
+  const get = (name: string): unknown => (hasField(name) ? object[name] : undefined);
   const readString = (name: string): string => {
-    const found = get(name);
-    if (typeof found !== 'string') throw unreadableKeyError(what, `"${name}" is not a string`);
-    return found;
+    const fieldValue = get(name);
+    if (typeof fieldValue !== 'string') throw unreadableKeyError(description, `"${name}" is not a string`);
+    return fieldValue;
   };
   return {
-    has,
+    has: hasField,
     text: readString,
     id(name) {
-      const found = readString(name);
-      if (!/^[0-9a-f]{32}$/.test(found))
-        throw unreadableKeyError(what, `"${name}" is not an id of 32 hex digits`);
-      return found;
+      const fieldText = readString(name);
+      if (!/^[0-9a-f]{32}$/.test(fieldText))
+        throw unreadableKeyError(description, `"${name}" is not an id of 32 hex digits`);
+      return fieldText;
     },
     count(name) {
-      const found = get(name);
-      if (typeof found !== 'number' || !Number.isSafeInteger(found) || found < 1 || found > 0xffffffff) {
-        throw unreadableKeyError(what, `"${name}" is not a number from 1 to 2^32 - 1`);
+      const fieldValue = get(name);
+      if (typeof fieldValue !== 'number' || !Number.isSafeInteger(fieldValue) || fieldValue < 1 || fieldValue > 0xffffffff) {
+        throw unreadableKeyError(description, `"${name}" is not a number from 1 to 2^32 - 1`);
       }
-      return found;
+      return fieldValue;
     },
     bytes(name, length) {
-      const found = readString(name);
-      const bytes = Buffer.from(found, 'base64url');
-      if (bytes.length !== length || bytes.toString('base64url') !== found) {
-        throw unreadableKeyError(what, `"${name}" is not ${length} bytes in base64url`);
+      const fieldText = readString(name);
+      const bytes = Buffer.from(fieldText, 'base64url');
+      if (bytes.length !== length || bytes.toString('base64url') !== fieldText) {
+        throw unreadableKeyError(description, `"${name}" is not ${length} bytes in base64url`);
       }
       return new Uint8Array(bytes);
     },
-    fields: (name) => createFieldReader(get(name), what),
+    fields: (name) => createFieldReader(get(name), description),
     list(name) {
-      const found = get(name);
-      if (!Array.isArray(found)) throw unreadableKeyError(what, `"${name}" is not a list`);
-      return found.map((element) => createFieldReader(element, what));
+      const fieldValue = get(name);
+      if (!Array.isArray(fieldValue)) throw unreadableKeyError(description, `"${name}" is not a list`);
+      return fieldValue.map((element) => createFieldReader(element, description));
     },
   };
 }
 
-export function unreadableKeyError(what: string, reason: string, advice?: string): KlosetStoreError {
-  return new KlosetStoreError('key.unreadable', `${what} cannot be read: ${reason}.`, {
+export function unreadableKeyError(description: string, reason: string, advice?: string): KlosetStoreError {
+  return new KlosetStoreError('key.unreadable', `${description} cannot be read: ${reason}.`, {
     advice: advice ?? 'Use another copy of it, or ask the owner of the store for a new one.',
   });
 }

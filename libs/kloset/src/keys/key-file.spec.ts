@@ -199,15 +199,15 @@ describe('the key files of a store', () => {
   });
 
   it('skip a damaged file, and report it only if no other file opens', async () => {
-    const rotten = { name: byClassic.name, bytes: Uint8Array.from(byClassic.bytes).fill(0, 50, 60) };
+    const corruptFile = { name: byClassic.name, bytes: Uint8Array.from(byClassic.bytes).fill(0, 50, 60) };
     const good = secrets({ identities: [classic.identity, hybrid.identity] });
-    expect(await openKeyFiles([rotten, byHybrid], good, bundle.store)).toEqual(bundle);
+    expect(await openKeyFiles([corruptFile, byHybrid], good, bundle.store)).toEqual(bundle);
 
     const only = secrets({ identities: [classic.identity] });
-    const error = await refusal(openKeyFiles([rotten, byHybrid], only, bundle.store));
+    const error = await refusal(openKeyFiles([corruptFile, byHybrid], only, bundle.store));
     expect(error.code).toBe('key.wrong-identity');
-    expect(error.message).toContain(`${rotten.name} is damaged`);
-    expect((await refusal(openKeyFiles([rotten], only, bundle.store))).code).toBe('object.rotten');
+    expect(error.message).toContain(`${corruptFile.name} is damaged`);
+    expect((await refusal(openKeyFiles([corruptFile], only, bundle.store))).code).toBe('object.rotten');
   });
 
   it('reject a file from another store, or skip it if a valid file exists', async () => {

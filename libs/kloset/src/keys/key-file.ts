@@ -93,10 +93,10 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   if (byPassphrase) {
     // Try all normalization forms. Depending on the system, ü is typed as one character or as u plus an
     // accent.
-    const forms = secrets.passphrases.flatMap((typed) => [
-      typed,
-      typed.normalize('NFC'),
-      typed.normalize('NFD'),
+    const forms = secrets.passphrases.flatMap((passphrase) => [
+      passphrase,
+      passphrase.normalize('NFC'),
+      passphrase.normalize('NFD'),
     ]);
     for (const passphrase of new Set(forms)) decrypter.addIdentity(scryptIdentity(passphrase));
   } else {
@@ -115,24 +115,24 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   }
   // This identity is tried last. If it is reached, no secret matched, which distinguishes a wrong key from a
   // damaged file.
-  const tried = { all: false };
+  const attempts = { all: false };
   const last: Identity = {
     unwrapFileKey() {
-      tried.all = true;
+      attempts.all = true;
       return null;
     },
   };
   decrypter.addIdentity(last);
-  let plain: Uint8Array;
+  let plaintext: Uint8Array;
   try {
     // Pass a stream. Given bytes, the library loads Node's HTTP stack, which is a third of a command's
     // start-up time.
-    plain = await buffer(await decrypter.decrypt(new Blob([Buffer.from(file.bytes)]).stream()));
+    plaintext = await buffer(await decrypter.decrypt(new Blob([Buffer.from(file.bytes)]).stream()));
   } catch (error) {
-    if (tried.all) throw wrongSecretError([file], byPassphrase, secrets);
+    if (attempts.all) throw wrongSecretError([file], byPassphrase, secrets);
     throw damagedFileError(file.name, isKlosetError(error) ? error.message : 'it is damaged', error);
   }
-  return parseMasterBundle(plain, file.name);
+  return parseMasterBundle(plaintext, file.name);
 }
 
 /** An epoch's passphrase has 256 random bits, so it needs no expensive scrypt. */
@@ -170,35 +170,35 @@ export async function openKeyFiles(
   if (secrets.identities.length + secrets.passphrases.length === 0) throw needsOwnerError();
   const epochFiles = files.filter(({ name }) => epochOfKeyFile(name) !== undefined);
   const newest = Math.max(1, ...epochFiles.map(({ name }) => epochOfKeyFile(name)!));
-  const refused = new Map<NamedKeyFile, KlosetStoreError>();
-  const open = async (file: NamedKeyFile, by: OwnerSecrets): Promise<MasterBundle | undefined> => {
+  const refusals = new Map<NamedKeyFile, KlosetStoreError>();
+  const open = async (file: NamedKeyFile, ownerSecrets: OwnerSecrets): Promise<MasterBundle | undefined> => {
     try {
-      const bundle = await decryptMasterKeys(file, by);
+      const bundle = await decryptMasterKeys(file, ownerSecrets);
       if (bundle.store !== store) throw wrongStoreError(file, bundle.store, store);
       await verify(bundle, file.name);
       return bundle;
     } catch (error) {
       // Another file may open. The errors are reported below only if none does.
       if (!(error instanceof KlosetStoreError)) throw error;
-      refused.set(file, error);
+      refusals.set(file, error);
       return undefined;
     }
   };
-  let best: MasterBundle | undefined;
+  let newestBundle: MasterBundle | undefined;
   // Try the epoch files with the secrets too, because an owner's label may look like `epoch-2`.
   for (const file of [...files.filter((each) => !epochFiles.includes(each)), ...epochFiles]) {
     let bundle = await open(file, secrets);
     while (bundle !== undefined) {
-      if (best === undefined || bundle.current > best.current) best = bundle;
+      if (newestBundle === undefined || bundle.current > newestBundle.current) newestBundle = bundle;
       bundle = await openNextEpoch(bundle, epochFiles, open);
     }
     // Keep searching until the newest epoch is reached. An owner may have both an outdated key file and a
     // newer one.
-    if (best !== undefined && best.current >= newest) return best;
+    if (newestBundle !== undefined && newestBundle.current >= newest) return newestBundle;
   }
-  if (best !== undefined) return best;
-  const ownerRefusals = new Map([...refused].filter(([file]) => !epochFiles.includes(file)));
-  throw noKeyFileOpensError(ownerRefusals.size === 0 ? refused : ownerRefusals, secrets);
+  if (newestBundle !== undefined) return newestBundle;
+  const ownerRefusals = new Map([...refusals].filter(([file]) => !epochFiles.includes(file)));
+  throw noKeyFileOpensError(ownerRefusals.size === 0 ? refusals : ownerRefusals, secrets);
 }
 
 /**
@@ -208,27 +208,27 @@ export async function openKeyFiles(
 async function openNextEpoch(
   bundle: MasterBundle,
   epochFiles: readonly NamedKeyFile[],
-  open: (file: NamedKeyFile, by: OwnerSecrets) => Promise<MasterBundle | undefined>,
+  open: (file: NamedKeyFile, ownerSecrets: OwnerSecrets) => Promise<MasterBundle | undefined>,
 ): Promise<MasterBundle | undefined> {
-  const by = { identities: [], passphrases: [passphraseForNextEpoch(bundle)] };
+  const ownerSecrets = { identities: [], passphrases: [passphraseForNextEpoch(bundle)] };
   for (const file of epochFiles) {
     if (epochOfKeyFile(file.name) !== bundle.current + 1) continue;
-    const next = await open(file, by);
+    const next = await open(file, ownerSecrets);
     if (next !== undefined && next.current > bundle.current) return next;
   }
   return undefined;
 }
 
 function noKeyFileOpensError(
-  refused: ReadonlyMap<NamedKeyFile, KlosetStoreError>,
+  refusals: ReadonlyMap<NamedKeyFile, KlosetStoreError>,
   secrets: OwnerSecrets,
 ): KlosetStoreError {
-  const errors = [...refused.values()];
-  const opened = errors.find(({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code));
-  if (opened !== undefined) return opened;
+  const errors = [...refusals.values()];
+  const errorAfterOpening = errors.find(({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code));
+  if (errorAfterOpening !== undefined) return errorAfterOpening;
   const damaged = errors.filter(({ code }) => DAMAGED_CODES.has(code));
   if (damaged.length > 0 && damaged.length === errors.length) return damaged[0]!;
-  const intact = [...refused].filter(([, { code }]) => WRONG_SECRET_CODES.has(code)).map(([file]) => file);
+  const intact = [...refusals].filter(([, { code }]) => WRONG_SECRET_CODES.has(code)).map(([file]) => file);
   return wrongSecretError(intact, secrets.identities.length === 0, secrets, damaged);
 }
 
@@ -242,20 +242,20 @@ function wrongSecretError(
   secrets: OwnerSecrets,
   damaged: readonly KlosetStoreError[] = [],
 ): KlosetStoreError {
-  const given = [
+  const secretKinds = [
     ...(secrets.identities.length > 0 ? ['identity'] : []),
     ...(secrets.passphrases.length > 0 ? ['passphrase'] : []),
   ].join(' or ');
   const names = files.map(({ name }) => name).join(', ');
-  const which =
+  const message =
     files.length === 0
       ? 'The store has no key file'
       : files.length === 1
-        ? `The key file ${names} does not open with the ${given} that was given`
-        : `None of the ${files.length} key files (${names}) opens with the ${given} that was given`;
-  const also = damaged.map(({ message }) => ` ${message}`).join('');
+        ? `The key file ${names} does not open with the ${secretKinds} that was given`
+        : `None of the ${files.length} key files (${names}) opens with the ${secretKinds} that was given`;
+  const damageNotes = damaged.map(({ message }) => ` ${message}`).join('');
   const code = byPassphrase ? 'key.wrong-passphrase' : 'key.wrong-identity';
-  return new KlosetStoreError(code, `${which}.${also}`, {
+  return new KlosetStoreError(code, `${message}.${damageNotes}`, {
     advice: wrongSecretAdvice(files, secrets),
   });
 }
@@ -277,10 +277,10 @@ function wrongSecretAdvice(files: readonly NamedKeyFile[], secrets: OwnerSecrets
   ].join(' ');
 }
 
-function wrongStoreError(file: NamedKeyFile, found: string, wanted: string): KlosetStoreError {
+function wrongStoreError(file: NamedKeyFile, actualId: string, expectedId: string): KlosetStoreError {
   return new KlosetStoreError(
     'key.wrong-store',
-    `The key file ${file.name} holds the keys of store ${found}, but this is store ${wanted}.`,
+    `The key file ${file.name} holds the keys of store ${actualId}, but this is store ${expectedId}.`,
     { advice: 'Use the key files that belong to this store.' },
   );
 }

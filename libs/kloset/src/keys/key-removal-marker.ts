@@ -28,10 +28,10 @@ export function parseRemovalMarkerName(name: string): string | undefined {
 /**
  * Filters out removal markers and the key files that they refer to.
  *
- * @param marked the names to search for markers. Default: `names`
+ * @param markedNames the names to search for markers. Default: `names`
  */
-export function withoutRemovedKeyFiles(names: readonly string[], marked = names): string[] {
-  const removed = new Set(marked.flatMap((name) => parseRemovalMarkerName(name) ?? []));
+export function withoutRemovedKeyFiles(names: readonly string[], markedNames = names): string[] {
+  const removed = new Set(markedNames.flatMap((name) => parseRemovalMarkerName(name) ?? []));
   return names.filter(
     (name) => parseRemovalMarkerName(name) === undefined && !removed.has(digestInKeyFileName(name) ?? ''),
   );

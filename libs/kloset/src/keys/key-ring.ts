@@ -76,29 +76,29 @@ interface HeldKeys {
 }
 
 /** Builds a key ring that derives each key once and caches it. */
-export function createKeyRing(held: HeldKeys): KeyRing {
-  const epochs = new Map(held.epochs.map((epoch) => [epoch.epoch, epoch]));
+export function createKeyRing(keys: HeldKeys): KeyRing {
+  const epochs = new Map(keys.epochs.map((epoch) => [epoch.epoch, epoch]));
   const derivedKeys = new Map<string, Uint8Array>();
 
   const requireEpochKeys = (epoch: number): HeldEpoch =>
-    epochs.get(epoch) ?? throwError(unknownEpochError(held, epoch));
+    epochs.get(epoch) ?? throwError(unknownEpochError(keys, epoch));
   const memoize = (name: string, make: () => Uint8Array): Uint8Array => {
     let key = derivedKeys.get(name);
     if (key === undefined) derivedKeys.set(name, (key = make()));
     return key;
   };
   const requireCluster = (cluster: string | undefined): void => {
-    if (held.clusterOnly !== undefined && cluster !== held.clusterOnly.id)
-      throw wrongClusterError(held, cluster);
+    if (keys.clusterOnly !== undefined && cluster !== keys.clusterOnly.id)
+      throw wrongClusterError(keys, cluster);
   };
 
   return {
-    store: held.store,
-    role: held.role,
-    clusterOnly: held.clusterOnly,
-    epoch: held.current,
-    epochs: held.epochs.map(({ epoch, created }) => ({ epoch, created })),
-    clusterIdOf: held.clusterIdOf,
+    store: keys.store,
+    role: keys.role,
+    clusterOnly: keys.clusterOnly,
+    epoch: keys.current,
+    epochs: keys.epochs.map(({ epoch, created }) => ({ epoch, created })),
+    clusterIdOf: keys.clusterIdOf,
     metadataKey(cluster, epoch) {
       requireCluster(cluster);
       const { metadataKey } = requireEpochKeys(epoch);
@@ -106,24 +106,24 @@ export function createKeyRing(held: HeldKeys): KeyRing {
     },
     idKey(cluster, epoch) {
       requireCluster(cluster);
-      const idKey = requireEpochKeys(epoch).idKey ?? throwError(needsWriterError(held));
+      const idKey = requireEpochKeys(epoch).idKey ?? throwError(needsWriterError(keys));
       return memoize(`id ${epoch} ${cluster ?? ''}`, () => idKey(cluster));
     },
     dataPublicKey: (epoch) =>
-      memoize(`public ${epoch}`, requireEpochKeys(epoch).dataPublicKey ?? throwError(needsWriterError(held))),
+      memoize(`public ${epoch}`, requireEpochKeys(epoch).dataPublicKey ?? throwError(needsWriterError(keys))),
     dataPrivateKey: (epoch) =>
       memoize(
         `private ${epoch}`,
-        requireEpochKeys(epoch).dataPrivateKey ?? throwError(needsOwnerError(held.role)),
+        requireEpochKeys(epoch).dataPrivateKey ?? throwError(needsOwnerError(keys.role)),
       ),
     keeperKey: (epoch) =>
       memoize(
         `maintenance ${epoch}`,
-        requireEpochKeys(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(held)),
+        requireEpochKeys(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(keys)),
       ),
     keeperPublicKey: (epoch) =>
       memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).keeperPublicKey),
-    announcingPublicKey: held.announcingPublicKey,
+    announcingPublicKey: keys.announcingPublicKey,
   };
 }
 
@@ -133,11 +133,11 @@ function throwError(error: KlosetStoreError): never {
 
 /** @param role the role of the given key, or undefined if no key was given */
 export function needsOwnerError(role?: KeyRole): KlosetStoreError {
-  const given =
+  const problem =
     role === undefined
       ? 'No key was given'
       : `A ${describeRole(role)} key was given, which cannot decrypt backups`;
-  return new KlosetStoreError('key.needs-owner', `${given}: this needs the owner's key.`, {
+  return new KlosetStoreError('key.needs-owner', `${problem}: this needs the owner's key.`, {
     advice: "Give the owner's key with --key-file or --passphrase-file.",
   });
 }
@@ -207,9 +207,9 @@ export function computeMac({ ring, cluster, epoch, purpose }: MacKey, words: rea
 }
 
 /** Compares two MACs in constant time. */
-export function isSameMac(given: string, expected: string): boolean {
-  const [one, other] = [Buffer.from(given), Buffer.from(expected)];
-  return one.length === other.length && timingSafeEqual(one, other);
+export function isSameMac(givenMac: string, expected: string): boolean {
+  const [givenBytes, expectedBytes] = [Buffer.from(givenMac), Buffer.from(expected)];
+  return givenBytes.length === expectedBytes.length && timingSafeEqual(givenBytes, expectedBytes);
 }
 
 /** The name of a role in messages. `keeper` remains the stored value and the command name. */

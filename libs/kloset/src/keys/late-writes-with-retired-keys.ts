@@ -20,38 +20,38 @@ export type LateArrival = 'after' | 'backdated';
 /**
  * Whether an object was written after its key epoch had ended, allowing for a grace period.
  *
- * @param arrived when it was written, by the store's clock
+ * @param arrivedAt when it was written, by the store's clock
  * @param graceMs Default: one hour
  */
 export function arrivedAfterEpochEnd(
   { epochs }: { readonly epochs: readonly { readonly epoch: number; readonly created: string }[] },
   epoch: number,
-  arrived: Date,
+  arrivedAt: Date,
   graceMs = GRACE_MS,
 ): boolean {
   const next = epochs.find((each) => each.epoch > epoch);
-  return next !== undefined && arrived.getTime() > Date.parse(next.created) + graceMs;
+  return next !== undefined && arrivedAt.getTime() > Date.parse(next.created) + graceMs;
 }
 
 /**
  * @param epoch the key epoch of the record
- * @param arrived when it was written, by the store's clock
+ * @param arrivedAt when it was written, by the store's clock
  * @returns undefined if the record arrived in time
  */
 export function detectLateArrival(
   ring: Pick<KeyRing, 'epochs'>,
   epoch: number,
   id: string,
-  arrived: Date | undefined,
+  arrivedAt: Date | undefined,
 ): LateArrival | undefined {
-  if (arrived === undefined || !arrivedAfterEpochEnd(ring, epoch, arrived)) return undefined;
+  if (arrivedAt === undefined || !arrivedAfterEpochEnd(ring, epoch, arrivedAt)) return undefined;
   return arrivedAfterEpochEnd(ring, epoch, timeOfId(id)) ? 'after' : 'backdated';
 }
 
 interface TimelySnapshots {
   readonly ids: readonly string[];
   /** Whether a snapshot with this kind of arrival may compete for being the latest. */
-  readonly counts: (late: LateArrival | undefined) => boolean;
+  readonly counts: (lateArrival: LateArrival | undefined) => boolean;
   /** A warning for the user, if newer snapshots were excluded. */
   readonly doubt: string | undefined;
 }
@@ -68,9 +68,9 @@ export async function dropLateSnapshots(
 ): Promise<TimelySnapshots> {
   let backdated = 0;
   for (let end = ids.length; end > 0; end--) {
-    const late = await classify(ids[end - 1]!);
-    if (late === undefined) return limitEligibleSnapshots(ids, end, (each) => each === undefined);
-    if (late === 'backdated') backdated ||= end;
+    const lateArrival = await classify(ids[end - 1]!);
+    if (lateArrival === undefined) return limitEligibleSnapshots(ids, end, (each) => each === undefined);
+    if (lateArrival === 'backdated') backdated ||= end;
   }
   return limitEligibleSnapshots(ids, backdated, (each) => each !== 'after');
 }
@@ -80,9 +80,9 @@ function limitEligibleSnapshots(
   end: number,
   counts: TimelySnapshots['counts'],
 ): TimelySnapshots {
-  const doubt =
+  const uncertainty =
     end === ids.length || end === 0
       ? undefined
       : `${ids.at(-1)!} was written with retired keys: the latest snapshot is ${ids[end - 1]!}`;
-  return { ids: ids.slice(0, end), counts, doubt };
+  return { ids: ids.slice(0, end), counts, doubt: uncertainty };
 }

@@ -42,7 +42,7 @@ export interface MasterBundle {
 const FORMAT = 1;
 
 /** Identifies the content for a user who decrypts a key file with the `age` command. */
-const WHAT = 'etcd-kloset master keys';
+const BUNDLE_TYPE = 'etcd-kloset master keys';
 
 /** Fresh secrets for a new store. */
 export function createMasterBundle(now: Date = new Date()): MasterBundle {
@@ -91,7 +91,7 @@ export function ownerRing({ store, storeSecret, nameKey, current, epochs }: Mast
 /** JSON; keys are base64url without padding. */
 export function encodeMasterBundle(bundle: MasterBundle): Uint8Array {
   const document = {
-    what: WHAT,
+    what: BUNDLE_TYPE,
     format: FORMAT,
     store: bundle.store,
     storeSecret: base64url(bundle.storeSecret),
@@ -114,9 +114,9 @@ export function encodeMasterBundle(bundle: MasterBundle): Uint8Array {
  * @throws `key.unreadable`, `key.wrong-kind`, `key.newer-format`
  */
 export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle {
-  const what = `The content of the key file ${name}`;
-  const fields = parseFields(json, what);
-  if (!fields.has('what') || fields.text('what') !== WHAT) {
+  const description = `The content of the key file ${name}`;
+  const fields = parseFields(json, description);
+  if (!fields.has('what') || fields.text('what') !== BUNDLE_TYPE) {
     throw new KlosetStoreError(
       'key.wrong-kind',
       `The key file ${name} was decrypted, but it contains no master keys.`,
@@ -133,7 +133,7 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
     current: fields.count('current'),
     epochs: fields.list('epochs').map(parseEpoch),
   };
-  requireEpochs(bundle, what);
+  requireEpochs(bundle, description);
   if (deriveStoreId(bundle.storeSecret) !== bundle.store) {
     throw new KlosetStoreError(
       'key.wrong-store',
@@ -158,11 +158,11 @@ function parseEpoch(fields: Fields): MasterEpoch {
 }
 
 /** @throws `key.newer-format` */
-export function requireFormat(format: number, what: string): void {
+export function requireFormat(format: number, description: string): void {
   if (format <= FORMAT) return;
   throw new KlosetStoreError(
     'key.newer-format',
-    `${what} has format ${format}, but this version supports only format ${FORMAT}.`,
+    `${description} has format ${format}, but this version supports only format ${FORMAT}.`,
     {
       advice: 'Use a newer etcd-kloset.',
     },
@@ -172,13 +172,13 @@ export function requireFormat(format: number, what: string): void {
 /** Verifies that the epochs ascend and that the last one is the current one. */
 export function requireEpochs(
   keys: { current: number; epochs: readonly { epoch: number }[] },
-  what: string,
+  description: string,
 ): void {
   const ascending = keys.epochs.every(
     ({ epoch }, index) => index === 0 || epoch > keys.epochs[index - 1]!.epoch,
   );
   if (!ascending || keys.epochs.at(-1)?.epoch !== keys.current) {
-    throw unreadableKeyError(what, 'its epochs are out of order, or the current one is not the last');
+    throw unreadableKeyError(description, 'its epochs are out of order, or the current one is not the last');
   }
 }
 

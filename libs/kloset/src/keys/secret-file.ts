@@ -25,23 +25,23 @@ export function provideSecretFile(name: string, text: string): void {
 }
 
 /** Reads a secret file so that {@link readSecretFile} can read it again afterwards, even if it is a pipe. */
-export async function peekSecretFile(file: string, what: string): Promise<string> {
-  const read = await readSecretFile(file, what);
-  if (!providedSecrets.has(file) && !(await stat(file)).isFile()) peekedPipes.set(file, read);
-  return read.text;
+export async function peekSecretFile(file: string, description: string): Promise<string> {
+  const secret = await readSecretFile(file, description);
+  if (!providedSecrets.has(file) && !(await stat(file)).isFile()) peekedPipes.set(file, secret);
+  return secret.text;
 }
 
 /**
  * Reads a text file that holds a secret. It may be a pipe, so that the secret never has to be on disk.
  *
- * @param what describes the file in errors, such as "identity file"
+ * @param description describes the file in errors, such as "identity file"
  * @param options `isPhrase`: the file holds a passphrase, which a user may have passed instead of the file
  * name by mistake
  * @throws `key.file-failed`, `key.unreadable`
  */
 export async function readSecretFile(
   file: string,
-  what: string,
+  description: string,
   options?: DecodeOptions & { readonly isPhrase?: boolean },
 ): Promise<SecretText> {
   const before = providedSecrets.get(file) ?? peekedPipes.get(file);
@@ -61,10 +61,10 @@ export async function readSecretFile(
       await handle.close();
     }
   } catch (error) {
-    if (isNotFound(error) && mayBeSecret(file, options?.isPhrase === true)) throw possibleSecretError(what);
-    throw fileFailedError(`The ${what} ${file} cannot be read`, error, 'Check the path and the permissions.');
+    if (isNotFound(error) && mayBeSecret(file, options?.isPhrase === true)) throw possibleSecretError(description);
+    throw fileFailedError(`The ${description} ${file} cannot be read`, error, 'Check the path and the permissions.');
   }
-  if (bytes.length > MAX_FILE_BYTES) throw unreadableFileError(file, what, 'it is larger than 1 MiB');
+  if (bytes.length > MAX_FILE_BYTES) throw unreadableFileError(file, description, 'it is larger than 1 MiB');
   const text = decodeText(bytes, options);
   if (text === undefined) {
     // An age file starts with a text line, even if the rest is binary.
@@ -72,11 +72,11 @@ export async function readSecretFile(
     const reason = isOfAge
       ? 'it is itself encrypted: decrypt it with `age -d` first'
       : 'it is not UTF-8 text';
-    throw unreadableFileError(file, what, reason);
+    throw unreadableFileError(file, description, reason);
   }
   return {
     text,
-    warnings: listPermissionWarnings(file, what, mode),
+    warnings: listPermissionWarnings(file, description, mode),
   };
 }
 
@@ -146,10 +146,10 @@ function isSharedByRoot({ uid, mode }: Stats): boolean {
   return uid === 0 && process.geteuid?.() !== 0 && (mode & 0o037) === 0;
 }
 
-function listPermissionWarnings(file: string, what: string, mode: number | undefined): string[] {
+function listPermissionWarnings(file: string, description: string, mode: number | undefined): string[] {
   if (mode === undefined || (mode & 0o077) === 0 || process.platform === 'win32') return [];
   const octal = mode.toString(8).padStart(4, '0');
-  return [`The ${what} ${file} is accessible to other users (mode ${octal}): chmod 600 ${file}`];
+  return [`The ${description} ${file} is accessible to other users (mode ${octal}): chmod 600 ${file}`];
 }
 
 function isNotFound(error: unknown): boolean {
@@ -163,14 +163,14 @@ function isNotFound(error: unknown): boolean {
 function mayBeSecret(file: string, isPhrase: boolean): boolean {
   if (/AGE-SECRET-KEY-|ETCD-KLOSET-(WRITER|KEEPER)-KEY-/.test(file)) return true;
   const { root } = path.parse(file);
-  const [first, ...more] = file.slice(root.length).split(path.sep);
-  return isPhrase && !(root !== '' && more.length > 0 && existsSync(path.join(root, first!)));
+  const [first, ...otherParts] = file.slice(root.length).split(path.sep);
+  return isPhrase && !(root !== '' && otherParts.length > 0 && existsSync(path.join(root, first!)));
 }
 
-function possibleSecretError(what: string): KlosetStoreError {
+function possibleSecretError(description: string): KlosetStoreError {
   return new KlosetStoreError(
     'key.file-failed',
-    `The ${what} cannot be read: there is no file of that name.`,
+    `The ${description} cannot be read: there is no file of that name.`,
     {
       advice:
         'Give the name of a file that holds the secret, not the secret itself. The given value is not shown, because it may be a secret.',
@@ -186,8 +186,8 @@ function fileFailedError(
   return new KlosetStoreError('key.file-failed', message, { advice, cause });
 }
 
-function unreadableFileError(file: string, what: string, reason: string): KlosetStoreError {
-  return new KlosetStoreError('key.unreadable', `The ${what} ${file} cannot be used: ${reason}.`, {
+function unreadableFileError(file: string, description: string, reason: string): KlosetStoreError {
+  return new KlosetStoreError('key.unreadable', `The ${description} ${file} cannot be used: ${reason}.`, {
     advice: 'Give the right file.',
   });
 }
@@ -200,17 +200,17 @@ function errorCode(error: unknown): unknown {
  * Reads a passphrase: the first line of the file, without its line ending. It is neither trimmed nor
  * normalized.
  *
- * @param what describes the file in errors
+ * @param description describes the file in errors
  * @throws `key.file-failed`, `key.unreadable` (also for an empty passphrase)
  */
 export async function readPassphraseFile(
   file: string,
-  what = 'passphrase file',
+  description = 'passphrase file',
 ): Promise<{ passphrase: string; warnings: readonly string[] }> {
-  const { text, warnings } = await readSecretFile(file, what, { guess: false, isPhrase: true });
+  const { text, warnings } = await readSecretFile(file, description, { guess: false, isPhrase: true });
   const passphrase = /^[^\r\n]*/.exec(text)![0];
   if (passphrase === '') {
-    throw new KlosetStoreError('key.unreadable', `The first line of the ${what} ${file} is empty.`, {
+    throw new KlosetStoreError('key.unreadable', `The first line of the ${description} ${file} is empty.`, {
       advice: 'Put the secret on the first line of the file.',
     });
   }

@@ -112,26 +112,26 @@ async function* listNeededInCluster(
     { store: { storage, id: '', created: '' }, id },
     signal,
   );
-  const seen = new Set<string>();
+  const seenNames = new Set<string>();
   // Go oldest first, so that each object's time is compared with the first record that needs it.
   for (const record of records.sort((a, b) => +a.info!.modified - +b.info!.modified)) {
     signal?.throwIfAborted();
     yield record;
-    const needs = await readObjectsNeededByAnyVersion(storage, record.name, signal);
-    if (needs === undefined) {
+    const neededObjects = await readObjectsNeededByAnyVersion(storage, record.name, signal);
+    if (neededObjects === undefined) {
       onUnreadable(record.name);
       continue;
     }
-    const first = new Set(needs.map(({ digest }) => digest));
-    for (const { kind, digest } of applyReplacementsToNeeds(needs, replacements).needs) {
+    const first = new Set(neededObjects.map(({ digest }) => digest));
+    for (const { kind, digest } of applyReplacementsToNeeds(neededObjects, replacements).needs) {
       const name = (kind === 'chunk' ? chunkName : tableName)(id, digest);
-      if (seen.has(name)) continue;
-      seen.add(name);
-      const found = byName.get(name);
+      if (seenNames.has(name)) continue;
+      seenNames.add(name);
+      const entry = byName.get(name);
       // A replacement object is legitimately newer than the record.
       const isLate =
-        first.has(digest) && found?.info !== undefined && found.info.modified > record.info!.modified;
-      yield { name, info: found?.info, isDoubtful: found?.isDoubtful ?? isLate };
+        first.has(digest) && entry?.info !== undefined && entry.info.modified > record.info!.modified;
+      yield { name, info: entry?.info, isDoubtful: entry?.isDoubtful ?? isLate };
     }
   }
 }
@@ -156,12 +156,12 @@ export async function readObjectsNeededByAnyVersion(
       (version) => () => storage.versions!.get(record, version, { maxBytes: MAX_RECORD_BYTES, signal }),
     ),
   ];
-  let needs: NeededObject[] | undefined;
-  for (const read of readings) {
-    const found = await ignoreObjectError(read().then((bytes) => parseSnapshotRecord(bytes, record).needs));
-    if (found !== undefined) needs = [...(needs ?? []), ...found];
+  let neededObjects: NeededObject[] | undefined;
+  for (const readVersion of readings) {
+    const versionNeeds = await ignoreObjectError(readVersion().then((bytes) => parseSnapshotRecord(bytes, record).needs));
+    if (versionNeeds !== undefined) neededObjects = [...(neededObjects ?? []), ...versionNeeds];
   }
-  return needs;
+  return neededObjects;
 }
 
 async function olderVersions(
@@ -169,8 +169,8 @@ async function olderVersions(
   record: string,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const all = (versions && (await ignoreObjectError(versions.list(record, { signal })))) ?? [];
-  const older = all.filter(({ isCurrent }) => !isCurrent).map(({ version }) => version);
-  if (older.length <= MAX_VERSIONS) return older;
-  return [...older.slice(-MAX_VERSIONS / 2), ...older.slice(0, MAX_VERSIONS / 2)];
+  const allVersions = (versions && (await ignoreObjectError(versions.list(record, { signal })))) ?? [];
+  const noncurrentVersions = allVersions.filter(({ isCurrent }) => !isCurrent).map(({ version }) => version);
+  if (noncurrentVersions.length <= MAX_VERSIONS) return noncurrentVersions;
+  return [...noncurrentVersions.slice(-MAX_VERSIONS / 2), ...noncurrentVersions.slice(0, MAX_VERSIONS / 2)];
 }

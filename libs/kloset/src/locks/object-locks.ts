@@ -27,7 +27,7 @@ interface LockOptions {
   /** With a key, forgotten snapshots are skipped. Without one, all snapshots count. */
   readonly ring?: KeyRing | undefined;
   readonly signal?: AbortSignal | undefined;
-  readonly progress?: ((done: { readonly objects: number; readonly bytes: number }) => void) | undefined;
+  readonly progress?: ((totals: { readonly objects: number; readonly bytes: number }) => void) | undefined;
   readonly now?: (() => Date) | undefined;
 }
 
@@ -75,12 +75,12 @@ interface LockedObject {
   readonly state: LockState | undefined;
 }
 
-/** Reads the lock of every needed object, adds it to the survey, and passes it to `then`. */
+/** Reads the lock of every needed object, adds it to the survey, and passes it to `visit`. */
 async function visitLocks(
   { storage }: Pick<Store, 'storage'>,
   { cluster, ring, signal, progress, now = () => new Date() }: LockOptions,
   survey: LockSurvey,
-  then: (seen: LockedObject) => Promise<void>,
+  visit: (lockedObject: LockedObject) => Promise<void>,
 ): Promise<void> {
   const lock = requireLockSupport(storage);
   const recordUnreadable = (record: string): void => {
@@ -90,15 +90,15 @@ async function visitLocks(
   await forEachConcurrently(
     listNeededObjects({ storage }, cluster, recordUnreadable, forgotten, signal),
     { atOnce: REQUEST_CONCURRENCY },
-    async (needed) => {
-      const { name, info } = needed;
+    async (neededObject) => {
+      const { name, info } = neededObject;
       if (info === undefined) {
         countAndListName(survey.missing, name);
         return;
       }
       const state = await lock.getLock(name, { signal });
-      addToSurvey(survey, needed, info.size, state, now());
-      await then({ needed, state });
+      addToSurvey(survey, neededObject, info.size, state, now());
+      await visit({ needed: neededObject, state });
       progress?.({ objects: survey.objects, bytes: survey.bytes });
     },
   );
@@ -146,9 +146,9 @@ function newSurvey(): LockSurvey {
   };
 }
 
-function countAndListName(named: CountedNames, name: string): void {
-  named.count++;
-  if (named.names.length < MAX_NAMED) named.names.push(name);
+function countAndListName(countedNames: CountedNames, name: string): void {
+  countedNames.count++;
+  if (countedNames.names.length < MAX_NAMED) countedNames.names.push(name);
 }
 
 export function requireLockSupport({ lock, url }: Store['storage']): ObjectLock {
@@ -210,11 +210,11 @@ export async function extendLocks(
   const failed: CountedNames = { count: 0, names: [] };
   let reason: string | undefined;
   let extended = 0;
-  let enough = 0;
-  const began = now().getTime();
+  let sufficientCount = 0;
+  const startedAt = now().getTime();
   // Servers store whole seconds, and some reject fractions.
-  const until = new Date(Math.ceil((began + days * DAY_MS) / 1000) * 1000);
-  const halfLife = new Date(began + (days * DAY_MS) / 2);
+  const until = new Date(Math.ceil((startedAt + days * DAY_MS) / 1000) * 1000);
+  const halfLife = new Date(startedAt + (days * DAY_MS) / 2);
 
   const recordFailure = (name: string, error: unknown): void => {
     const failure = describeObjectError(error);
@@ -222,23 +222,23 @@ export async function extendLocks(
     countAndListName(failed, name);
   };
 
-  await visitLocks({ storage }, options, before, async (seen) => {
-    if (!(await needsExtension(storage, seen, halfLife, signal))) {
-      enough++;
+  await visitLocks({ storage }, options, before, async (lockedObject) => {
+    if (!(await needsExtension(storage, lockedObject, halfLife, signal))) {
+      sufficientCount++;
       return;
     }
     try {
-      await lock.extend(seen.needed.name, until, { signal });
+      await lock.extend(lockedObject.needed.name, until, { signal });
       extended++;
     } catch (error) {
-      recordFailure(seen.needed.name, error);
+      recordFailure(lockedObject.needed.name, error);
     }
   });
   // Credentials that may not list versions have extended only the current ones.
   await storage.versions
     ?.removed?.(KEYS_PREFIX, { signal, failIfDenied: true })
     .catch((error: unknown) => recordFailure('the older versions of deleted or overwritten objects', error));
-  return { before, until, extended, enough, failed, reason };
+  return { before, until, extended, enough: sufficientCount, failed, reason };
 }
 
 async function needsExtension(

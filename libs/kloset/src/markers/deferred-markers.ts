@@ -16,7 +16,7 @@ export function deferMarkersIfFull(store: Store): Store {
   const { storage } = store;
   const deferred = new Map<string, ObjectInfo & { readonly bytes: Buffer }>();
 
-  const put: Storage['put'] = async (name, parts, options) => {
+  const putOrDefer: Storage['put'] = async (name, parts, options) => {
     if (deferred.has(name)) return 'exists';
     try {
       return await storage.put(name, parts, options);
@@ -67,7 +67,7 @@ export function deferMarkersIfFull(store: Store): Store {
       () => storage,
       (_operation, options, send) => send(storage, options),
       {
-        put,
+        put: putOrDefer,
         list,
         get: async (name, range, options) => deferred.get(name)?.bytes ?? storage.get(name, range, options),
         stat: async (name, options) => deferred.get(name) ?? storage.stat(name, options),

@@ -23,10 +23,10 @@ const [id, other] = ['20261124t193145123z-9f86d081', '20261124t193145123z-9f86d0
 
 describe('a marker', () => {
   it('is written with the maintenance key and can be read with any key of the cluster', async () => {
-    const keeper = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
-    expect(await putMarker(keeper, 'forgotten', id, { why: 'beyond 7 days' }, now)).toBe('created');
+    const maintenanceCluster = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
+    expect(await putMarker(maintenanceCluster, 'forgotten', id, { why: 'beyond 7 days' }, now)).toBe('created');
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle, 'prod')) };
-    for (const reader of [cluster, keeper, writer]) {
+    for (const reader of [cluster, maintenanceCluster, writer]) {
       expect(await readMarker(reader, 'forgotten', id)).toEqual({
         epoch: 1,
         time: now.toISOString(),
@@ -34,7 +34,7 @@ describe('a marker', () => {
       });
     }
     expect((await listClusterObjects(cluster)).markers.forgotten).toEqual([id]);
-    expect(await putMarker(keeper, 'forgotten', id, {}, now)).toBe('exists');
+    expect(await putMarker(maintenanceCluster, 'forgotten', id, {}, now)).toBe('exists');
   });
 
   it('cannot be written with a writer key', async () => {

@@ -56,9 +56,9 @@ export async function putMarker(
   now: Date,
 ): Promise<'created' | 'exists'> {
   const { ring, store } = cluster;
-  const plain = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
+  const plaintext = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
   const context = markerContext(cluster, kind, id, ring.epoch);
-  const packed = compressWithSize([plain]);
+  const packed = compressWithSize([plaintext]);
   const body = UNENCRYPTED_KINDS.has(kind)
     ? packed
     : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, packed);
@@ -66,9 +66,9 @@ export async function putMarker(
   const object = signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
   if ((await putObject(store, name, object)) === 'created') return 'created';
   // An invalid marker, such as one signed with a retired key, must not block a valid one.
-  const refused: Error[] = [];
-  await readMarkers(cluster, kind, [id], (_, error) => refused.push(error));
-  if (!refused.some((error) => error instanceof KlosetStoreError && INVALID_MARKER_CODES.has(error.code)))
+  const refusals: Error[] = [];
+  await readMarkers(cluster, kind, [id], (_, error) => refusals.push(error));
+  if (!refusals.some((error) => error instanceof KlosetStoreError && INVALID_MARKER_CODES.has(error.code)))
     return 'exists';
   await deleteMarker(cluster, kind, id);
   return putObject(store, name, object);
@@ -159,15 +159,15 @@ export function parseUnverifiedMarker(bytes: Uint8Array, name: string): Marker {
 }
 
 function parseMarkerFields(packed: Uint8Array, name: string): MarkerFields {
-  const plain = decompressWithSize(packed, name);
-  const { format } = parseJsonWithSchema(z.object({ format: z.number() }), plain, name);
+  const plaintext = decompressWithSize(packed, name);
+  const { format } = parseJsonWithSchema(z.object({ format: z.number() }), plaintext, name);
   if (format > 1) {
     throw new KlosetStoreError('store.newer-format', `${name} was written in a newer format`, {
       advice: 'Use a newer etcd-kloset for this store.',
       context: { object: name },
     });
   }
-  const { format: _, ...fields } = parseJsonWithSchema(schema, plain, name);
+  const { format: _, ...fields } = parseJsonWithSchema(schema, plaintext, name);
   return fields;
 }
 
@@ -217,7 +217,7 @@ export async function readMarkers(
   ids: readonly string[],
   onRefused: (name: string, error: Error) => void = () => undefined,
 ): Promise<Map<string, Marker>> {
-  const read = async (id: string): Promise<Marker | undefined> => {
+  const loadMarker = async (id: string): Promise<Marker | undefined> => {
     try {
       const marker = await readMarker(cluster, kind, id);
       if (DESTRUCTIVE_KINDS.has(kind))
@@ -230,7 +230,7 @@ export async function readMarkers(
       return undefined;
     }
   };
-  const markers = await mapConcurrently(ids, READ_CONCURRENCY, read);
+  const markers = await mapConcurrently(ids, READ_CONCURRENCY, loadMarker);
   return new Map(ids.flatMap((id, at) => (markers[at] === undefined ? [] : [[id, markers[at]]])));
 }
 

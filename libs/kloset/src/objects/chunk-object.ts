@@ -79,14 +79,14 @@ export function encryptChunk(
   const head = Buffer.alloc(HEAD_BYTES);
   head.set(encodeHeader('KLC', key.epoch));
   head[HEADER_BYTES] = CHUNK_KINDS.indexOf(kind) + 1;
-  [index, values].forEach((plain, i) => {
-    head.writeUInt32LE(plain.length, HEADER_BYTES + 1 + i * 8);
+  [index, values].forEach((plaintext, i) => {
+    head.writeUInt32LE(plaintext.length, HEADER_BYTES + 1 + i * 8);
     head.writeUInt32LE(sections[i]!.length + SECTION_OVERHEAD, HEADER_BYTES + 5 + i * 8);
   });
   const { enc, sealed } = encryptSections(
     publicKey,
     chunkContext(key),
-    sections.map((plain) => ({ plain, aad: head })),
+    sections.map((plaintext) => ({ plain: plaintext, aad: head })),
   );
   sections.forEach(releaseBuffer);
   return [head, enc, ...sealed];
@@ -103,12 +103,12 @@ export function encryptChunk(
 export function checkChunkFitsMemory(bytes: Uint8Array, name: string): KlosetStoreError | undefined {
   if (bytes.length < HEAD_BYTES) return undefined;
   const head = new DataView(bytes.buffer, bytes.byteOffset);
-  const plain = head.getUint32(HEADER_BYTES + 1, true) + head.getUint32(HEADER_BYTES + 9, true);
-  const most = Math.max(ALWAYS_ALLOWED_BYTES, Math.floor(getHeapStatistics().heap_size_limit * HEAP_SHARE));
-  if (plain <= most) return undefined;
+  const plainBytes = head.getUint32(HEADER_BYTES + 1, true) + head.getUint32(HEADER_BYTES + 9, true);
+  const maxBytes = Math.max(ALWAYS_ALLOWED_BYTES, Math.floor(getHeapStatistics().heap_size_limit * HEAP_SHARE));
+  if (plainBytes <= maxBytes) return undefined;
   return new KlosetStoreError(
     'object.too-large',
-    `${name} decompresses to ${plain} bytes, but this process has memory for only ${most}.`,
+    `${name} decompresses to ${plainBytes} bytes, but this process has memory for only ${maxBytes}.`,
     {
       advice:
         'Normal chunks have about 8 MiB, so find out who made this backup. If it is genuine, restore it with the command line on a machine with more memory.',
@@ -140,25 +140,25 @@ export function openChunk(
   name: string,
 ): OpenChunk {
   const { kind, sizes, reader, opener, head } = parseChunkPrefix(bytes, privateKeyOf, key, name);
-  const sealed = sizes.map((size) => reader.raw(size.sealed));
+  const ciphertexts = sizes.map((size) => reader.raw(size.sealed));
   reader.requireEnd();
   const decryptSection = (i: number): readonly [bytes: Uint8Array, size: number] => {
     const size = sizes[i]!.plain;
     if (size > MAX_PLAIN) throw decompressionError(name, new RangeError(`a section claims ${size} bytes`));
-    return [opener.open(i, sealed[i]!, head), size];
+    return [opener.open(i, ciphertexts[i]!, head), size];
   };
   const readSection = (i: number): Uint8Array => {
-    const given = decryptSection(i);
+    const section = decryptSection(i);
     try {
-      return decompress(...given);
+      return decompress(...section);
     } catch (cause) {
       throw decompressionError(name, cause);
     }
   };
   const readBothSections = async (): Promise<PayloadSections> => {
-    const given = [decryptSection(0), decryptSection(1)];
+    const decryptedSections = [decryptSection(0), decryptSection(1)];
     try {
-      const [index, values] = await Promise.all(given.map((each) => decompressAsync(...each)));
+      const [index, values] = await Promise.all(decryptedSections.map((each) => decompressAsync(...each)));
       return { index: index!, values: values! };
     } catch (cause) {
       throw decompressionError(name, cause);
@@ -273,16 +273,16 @@ export function encryptSections(
 ): EncryptedSections {
   const { sharedSecret, encapsulation } = xWingEncapsulate(parsedPublicKey(publicKey));
   const exporter = hpkeExporter(CHUNK_SUITE, sharedSecret, encodeContext(context));
-  const sealed = sections.map(({ plain, aad }, index) =>
+  const ciphertexts = sections.map(({ plain, aad }, index) =>
     encryptWithOneTimeKey(sectionKey(exporter, index, sections.length), aad ?? NO_AAD, plain),
   );
-  return { enc: encapsulation, sealed };
+  return { enc: encapsulation, sealed: ciphertexts };
 }
 
 /** Decrypts the sections of one chunk individually. */
 interface SectionDecrypter {
   /** @throws `seal.does-not-open` */
-  open(index: number, sealed: Uint8Array, aad?: Uint8Array): Uint8Array;
+  open(index: number, ciphertext: Uint8Array, aad?: Uint8Array): Uint8Array;
 }
 
 /**
@@ -302,10 +302,10 @@ export function createSectionDecrypter(
     encodeContext(context),
   );
   return {
-    open(index, sealed, aad = NO_AAD) {
-      const plain = decryptWithOneTimeKey(sectionKey(exporter, index, count), aad, sealed);
-      if (plain === undefined) throw decryptionError(context);
-      return plain;
+    open(index, ciphertext, aad = NO_AAD) {
+      const plaintext = decryptWithOneTimeKey(sectionKey(exporter, index, count), aad, ciphertext);
+      if (plaintext === undefined) throw decryptionError(context);
+      return plaintext;
     },
   };
 }
@@ -339,8 +339,8 @@ function parseWithCache<Parsed>(
   bytes: Uint8Array,
   parse: (bytes: Uint8Array) => Parsed,
 ): Parsed {
-  const known = cache.get(bytes);
-  if (known !== undefined) return known;
+  const cachedValue = cache.get(bytes);
+  if (cachedValue !== undefined) return cachedValue;
   const parsed = parse(bytes);
   cache.set(bytes, parsed);
   return parsed;

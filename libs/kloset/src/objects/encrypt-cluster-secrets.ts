@@ -20,8 +20,8 @@ export interface CredentialsKey {
 }
 
 /** @throws KlosetStoreError `key.needs-writer`, `key.epoch` */
-export function encryptForWriters(key: CredentialsKey, plain: Uint8Array): Uint8Array {
-  return encryptMetadata(encryptionParams(key), plain);
+export function encryptForWriters(key: CredentialsKey, plaintext: Uint8Array): Uint8Array {
+  return encryptMetadata(encryptionParams(key), plaintext);
 }
 
 /** @throws KlosetStoreError `seal.does-not-open`, `key.needs-writer`, `key.epoch` */
@@ -70,8 +70,8 @@ export function decryptForOwner(
   const tooLarge = checkChunkFitsMemory(bytes, name);
   if (tooLarge !== undefined) throw tooLarge;
   const chunk = openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster }, name);
-  const [block, ...more] = decodeBlocksPayload(chunk.index(), chunk.values());
-  if (block === undefined || more.length > 0)
+  const [block, ...extraBlocks] = decodeBlocksPayload(chunk.index(), chunk.values());
+  if (block === undefined || extraBlocks.length > 0)
     throw new KlosetStoreError('object.malformed', `The attachment ${name} does not hold exactly one block.`);
   return block.bytes;
 }

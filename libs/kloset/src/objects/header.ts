@@ -17,12 +17,12 @@ export const HEADER_BYTES = 9;
  * epoch (u32, little-endian).
  */
 export function encodeHeader(magic: Magic, epoch: number): Uint8Array {
-  const out = Buffer.alloc(HEADER_BYTES);
-  out.write(magic, 0, 'latin1');
-  out[3] = FORMAT_VERSION;
-  out[4] = SUITE;
-  out.writeUInt32LE(epoch, 5);
-  return out;
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.write(magic, 0, 'latin1');
+  header[3] = FORMAT_VERSION;
+  header[4] = SUITE;
+  header.writeUInt32LE(epoch, 5);
+  return header;
 }
 
 /**
@@ -70,10 +70,10 @@ const MAX_SHOWN = 100;
  */
 export function requireNameMatchesFolder(ring: KeyRing, cluster: string, name: string, object: string): void {
   if (lookUpFolderId(ring, name) === cluster) return;
-  const shown = name.length > MAX_SHOWN ? `${name.slice(0, MAX_SHOWN)}…` : name;
+  const shownName = name.length > MAX_SHOWN ? `${name.slice(0, MAX_SHOWN)}…` : name;
   throw new KlosetStoreError(
     'object.other-cluster',
-    `${object} claims to belong to the cluster ${JSON.stringify(shown)}, which has another folder.`,
+    `${object} claims to belong to the cluster ${JSON.stringify(shownName)}, which has another folder.`,
     {
       advice:
         'etcd-kloset never writes such an object. Find out who holds a writer key for the cluster that owns this folder, and then delete the object with your storage provider’s tools.',
@@ -87,8 +87,8 @@ const lastLookup = new WeakMap<KeyRing, { readonly name: string; readonly folder
 
 /** Returns undefined if the name is invalid, or if a single-cluster key does not cover it. */
 function lookUpFolderId(ring: KeyRing, name: string): string | undefined {
-  const known = lastLookup.get(ring);
-  if (known?.name === name) return known.folder;
+  const lastResult = lastLookup.get(ring);
+  if (lastResult?.name === name) return lastResult.folder;
   try {
     const folder = ring.clusterIdOf(name);
     lastLookup.set(ring, { name, folder });

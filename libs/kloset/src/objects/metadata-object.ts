@@ -21,18 +21,18 @@ export interface MetadataKind {
 export function encryptObject(
   ring: KeyRing,
   cluster: string,
-  what: MetadataKind,
-  plain: readonly Uint8Array[],
+  objectKind: MetadataKind,
+  plaintext: readonly Uint8Array[],
 ): Uint8Array[] {
   const encrypted = encryptMetadata(
     {
       key: ring.metadataKey(cluster, ring.epoch),
-      context: objectContext(ring.store, cluster, what, ring.epoch),
+      context: objectContext(ring.store, cluster, objectKind, ring.epoch),
     },
-    compressWithSize(plain),
+    compressWithSize(plaintext),
   );
-  const parts = [encodeHeader(what.magic, ring.epoch), encrypted];
-  return what.id === '' ? parts : appendChecksumTrailer(parts);
+  const parts = [encodeHeader(objectKind.magic, ring.epoch), encrypted];
+  return objectKind.id === '' ? parts : appendChecksumTrailer(parts);
 }
 
 /**
@@ -42,17 +42,17 @@ export function encryptObject(
 export function decryptObject(
   ring: KeyRing,
   cluster: string,
-  what: MetadataKind,
+  objectKind: MetadataKind,
   bytes: Uint8Array,
   name: string,
 ): Uint8Array {
-  const body = what.id === '' ? bytes : verifyChecksumTrailer(bytes, name);
-  const epoch = decodeHeader(what.magic, body, name);
-  const plain = decryptMetadata(
-    { key: ring.metadataKey(cluster, epoch), context: objectContext(ring.store, cluster, what, epoch) },
+  const body = objectKind.id === '' ? bytes : verifyChecksumTrailer(bytes, name);
+  const epoch = decodeHeader(objectKind.magic, body, name);
+  const plaintext = decryptMetadata(
+    { key: ring.metadataKey(cluster, epoch), context: objectContext(ring.store, cluster, objectKind, epoch) },
     body.subarray(HEADER_BYTES),
   );
-  return decompressWithSize(plain, name);
+  return decompressWithSize(plaintext, name);
 }
 
 function objectContext(
@@ -76,30 +76,30 @@ const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
  * @throws `object.malformed` if the input is too large for `decompressWithSize`
  */
 export function compressWithSize(parts: readonly Uint8Array[]): Uint8Array {
-  const plain = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-  if (plain.length > MAX_UNPACKED_BYTES) {
+  const plaintext = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+  if (plaintext.length > MAX_UNPACKED_BYTES) {
     throw new KlosetStoreError(
       'object.malformed',
-      `the metadata has ${plain.length} bytes, but readers accept at most ${MAX_UNPACKED_BYTES}`,
+      `the metadata has ${plaintext.length} bytes, but readers accept at most ${MAX_UNPACKED_BYTES}`,
       { advice: 'Please report this as a bug. A backup of a real cluster should never reach this limit.' },
     );
   }
   const size = Buffer.alloc(4);
-  size.writeUInt32LE(plain.length);
-  return Buffer.concat([size, compress(plain)]);
+  size.writeUInt32LE(plaintext.length);
+  return Buffer.concat([size, compress(plaintext)]);
 }
 
-/** @param what describes the input in error messages. */
-export function decompressWithSize(packed: Uint8Array, what: string): Uint8Array {
+/** @param description describes the input in error messages. */
+export function decompressWithSize(packed: Uint8Array, description: string): Uint8Array {
   const buffer = Buffer.from(packed.buffer, packed.byteOffset, packed.byteLength);
   try {
     const size = buffer.readUInt32LE(0);
     if (size > MAX_UNPACKED_BYTES) throw new RangeError(`it claims ${size} bytes`);
     return decompress(buffer.subarray(4), size);
   } catch (cause) {
-    throw new KlosetStoreError('object.malformed', `${what} does not decompress`, {
+    throw new KlosetStoreError('object.malformed', `${description} does not decompress`, {
       cause,
-      context: { object: what },
+      context: { object: description },
     });
   }
 }

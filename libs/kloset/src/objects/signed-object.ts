@@ -22,16 +22,16 @@ interface SignedKind {
 export function signObject(
   ring: KeyRing,
   cluster: string | undefined,
-  what: SignedKind,
+  objectKind: SignedKind,
   body: Uint8Array,
 ): Uint8Array[] {
-  const signed = Buffer.concat([encodeHeader(what.magic, ring.epoch), body]);
+  const signedBytes = Buffer.concat([encodeHeader(objectKind.magic, ring.epoch), body]);
   const signature = signInContext(
     ring.keeperKey(ring.epoch),
-    signedContext(ring, cluster, what, ring.epoch),
-    signed,
+    signedContext(ring, cluster, objectKind, ring.epoch),
+    signedBytes,
   );
-  return appendChecksumTrailer([signed, signature]);
+  return appendChecksumTrailer([signedBytes, signature]);
 }
 
 /** Builds an object with the same layout, but with a zero signature and epoch 1. This needs no key. */
@@ -47,15 +47,15 @@ export function unsignedObject(magic: SignedKind['magic'], body: Uint8Array): Ui
 export function verifySignedObject(
   ring: KeyRing,
   cluster: string | undefined,
-  what: SignedKind,
+  objectKind: SignedKind,
   bytes: Uint8Array,
   name: string,
 ): { readonly epoch: number; readonly body: Uint8Array } {
-  const { epoch, body } = parseSignedObject(what.magic, bytes, name);
+  const { epoch, body } = parseSignedObject(objectKind.magic, bytes, name);
   const end = HEADER_BYTES + body.length;
   verifySignature(
     ring.keeperPublicKey(epoch),
-    signedContext(ring, cluster, what, epoch),
+    signedContext(ring, cluster, objectKind, epoch),
     bytes.subarray(0, end),
     bytes.subarray(end, end + SIGNATURE_BYTES),
   );
@@ -72,14 +72,14 @@ export function parseSignedObject(
   name: string,
 ): { readonly epoch: number; readonly body: Uint8Array } {
   const epoch = decodeHeader(magic, bytes, name);
-  const whole = verifyChecksumTrailer(bytes, name);
-  const end = whole.length - SIGNATURE_BYTES;
+  const content = verifyChecksumTrailer(bytes, name);
+  const end = content.length - SIGNATURE_BYTES;
   if (end < HEADER_BYTES) {
     throw new KlosetStoreError('object.malformed', `${name} is too short to contain a signature`, {
       context: { object: name },
     });
   }
-  return { epoch, body: whole.subarray(HEADER_BYTES, end) };
+  return { epoch, body: content.subarray(HEADER_BYTES, end) };
 }
 
 function signedContext(

@@ -61,11 +61,11 @@ function splitRecord(bytes: Buffer): { head: Buffer; summary: Buffer; map: Buffe
 
 describe('a snapshot record', () => {
   it('round-trips its summary and map, and lists its needed objects unencrypted', () => {
-    const { record, ...sealed } = opened(object);
-    expect(sealed.summary).toEqual(summary);
-    const [chunk] = sealed.map.rowChunks;
+    const { record, ...encryptedParts } = opened(object);
+    expect(encryptedParts.summary).toEqual(summary);
+    const [chunk] = encryptedParts.map.rowChunks;
     expect({ ...chunk, live: Uint8Array.from(chunk!.live!) }).toEqual(map.rowChunks[0]);
-    expect(sealed.map).toMatchObject({ tables: map.tables, bucketChunks: map.bucketChunks });
+    expect(encryptedParts.map).toMatchObject({ tables: map.tables, bucketChunks: map.bucketChunks });
     expect(record).toMatchObject({ epoch: 1, needs });
     const parts = splitRecord(object);
     expect(parts.list[0]).toBe(3);

@@ -53,20 +53,20 @@ export function encryptRecord(
   cluster: string,
   summary: SnapshotSummary,
   map: SnapshotMap,
-  needs: readonly NeededObject[],
+  neededObjects: readonly NeededObject[],
 ): Uint8Array[] {
   requireNameMatchesFolder(ring, cluster, summary.cluster, snapshotName(cluster, summary.id));
-  const list = encodeNeededObjects(needs);
-  const encrypt = (kind: string, id: string, plain: Uint8Array) =>
+  const list = encodeNeededObjects(neededObjects);
+  const encrypt = (kind: string, id: string, plaintext: Uint8Array) =>
     encryptMetadata(
       {
         key: ring.metadataKey(cluster, ring.epoch),
         context: recordContext(ring, cluster, kind, id, ring.epoch),
       },
-      compressWithSize([plain]),
+      compressWithSize([plaintext]),
     );
   const encryptedSummary = encrypt('snapshot-summary', summary.id, encodeSummary(summary));
-  const encryptedMap = encrypt('snapshot-map', mapId(summary.id, list), encodeSnapshotMap(map, needs));
+  const encryptedMap = encrypt('snapshot-map', mapId(summary.id, list), encodeSnapshotMap(map, neededObjects));
   const head = Buffer.alloc(HEAD_BYTES);
   head.set(encodeHeader('KLS', ring.epoch));
   [encryptedSummary, encryptedMap, list].forEach((part, i) =>
@@ -109,11 +109,11 @@ export function decryptSummary(
   name: string,
 ): SnapshotSummary {
   const context = recordContext(ring, cluster, 'snapshot-summary', id, record.epoch);
-  const plain = decryptMetadata(
+  const plaintext = decryptMetadata(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedSummary,
   );
-  const summary = decodeSummary(decompressWithSize(plain, name));
+  const summary = decodeSummary(decompressWithSize(plaintext, name));
   requireNameMatchesFolder(ring, cluster, summary.cluster, name);
   return summary;
 }
@@ -127,11 +127,11 @@ export function decryptMap(
   name: string,
 ): SnapshotMap {
   const context = recordContext(ring, cluster, 'snapshot-map', mapId(id, record.list), record.epoch);
-  const plain = decryptMetadata(
+  const plaintext = decryptMetadata(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedMap,
   );
-  return decodeSnapshotMap(decompressWithSize(plain, name), record.needs);
+  return decodeSnapshotMap(decompressWithSize(plaintext, name), record.needs);
 }
 
 function mapId(id: string, list: Uint8Array): string {
@@ -148,28 +148,28 @@ function recordContext(
   return { format: FORMAT_VERSION, store: ring.store, cluster, kind, id, epoch };
 }
 
-export function encodeNeededObjects(needs: readonly NeededObject[]): Uint8Array {
-  if (needs.length > MAX_NEEDED) {
+export function encodeNeededObjects(neededObjects: readonly NeededObject[]): Uint8Array {
+  if (neededObjects.length > MAX_NEEDED) {
     throw new KlosetStoreError(
       'object.malformed',
-      `the snapshot would need ${needs.length} objects: a record lists at most ${MAX_NEEDED}`,
+      `the snapshot would need ${neededObjects.length} objects: a record lists at most ${MAX_NEEDED}`,
     );
   }
-  const out = new ByteWriter(needs.length * 38 + 8).varint(needs.length);
-  for (const { kind, digest, size } of needs) {
-    out
+  const writer = new ByteWriter(neededObjects.length * 38 + 8).varint(neededObjects.length);
+  for (const { kind, digest, size } of neededObjects) {
+    writer
       .u8(kind === 'chunk' ? KIND_CHUNK : KIND_TABLE)
       .raw(Buffer.from(digest, 'hex'))
       .varint(size);
   }
-  return out.finish();
+  return writer.finish();
 }
 
 export function decodeNeededObjects(list: Uint8Array, name: string): NeededObject[] {
   const reader = new ByteReader(list, name);
   const count = reader.itemCount(34);
   if (count > MAX_NEEDED) throw reader.malformedError(`it needs ${count} objects`);
-  const needs = Array.from({ length: count }, (): NeededObject => {
+  const neededObjects = Array.from({ length: count }, (): NeededObject => {
     const kind = reader.u8();
     if (kind !== KIND_CHUNK && kind !== KIND_TABLE)
       throw reader.malformedError('it needs an object of an unknown kind');
@@ -180,5 +180,5 @@ export function decodeNeededObjects(list: Uint8Array, name: string): NeededObjec
     };
   });
   reader.requireEnd();
-  return needs;
+  return neededObjects;
 }

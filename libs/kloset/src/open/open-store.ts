@@ -20,7 +20,7 @@ export interface OpenStoreOptions {
   /** The local cache for immutable objects. Default: no cache. */
   readonly cache?: DiskCacheOptions | undefined;
   /** See {@link Store.onRecovered}. By default, older versions are not used. */
-  readonly onRecovered?: ((found: RecoveredObject) => void) | undefined;
+  readonly onRecovered?: ((recoveredObject: RecoveredObject) => void) | undefined;
   /** As {@link Store.warn}. */
   readonly warn?: ((sentence: string) => void) | undefined;
   /**
@@ -91,7 +91,7 @@ async function requireNoStore(storage: Storage): Promise<void> {
 async function writeStoreFiles(store: Store, keyFiles: readonly KeyFile[]): Promise<void> {
   const { storage } = store;
   const bytes = encodeStoreFile(buildStoreFile(store));
-  for (const { name, bytes: sealed } of keyFiles) await storage.put(name, sealed);
+  for (const { name, bytes: encryptedBytes } of keyFiles) await storage.put(name, encryptedBytes);
   // If a write is retried after a lost response, it finds our own file.
   if ((await storage.put(STORE_FILE, bytes)) === 'exists' && !(await hasIdenticalStoreFile(storage, bytes))) {
     throw storeExistsError(storage.url);
@@ -153,13 +153,13 @@ export async function openStore(
     );
   } catch (error) {
     if (!isObjectError(error) || error.code === 'store.newer-format') throw error;
-    const known = (await expectedIds?.()) ?? [];
-    copies = await tryFindRootCopies(storage, known);
+    const knownIds = (await expectedIds?.()) ?? [];
+    copies = await tryFindRootCopies(storage, knownIds);
     const [copy] = copies;
-    file = copy?.storeFile ?? (await reconstructStoreFile(storage, known, error));
-    const instead =
+    file = copy?.storeFile ?? (await reconstructStoreFile(storage, knownIds, error));
+    const fallbackText =
       copy === undefined ? `The store is assumed to be ${file.store}` : `Its copy in ${copy.name} is used`;
-    warn?.(`${endSentence(error.message)} ${instead}.`);
+    warn?.(`${endSentence(error.message)} ${fallbackText}.`);
   }
   const store: Store = {
     storage,
@@ -184,10 +184,10 @@ export async function openStore(
  */
 async function tryFindRootCopies(
   storage: Storage,
-  known: readonly string[],
+  knownIds: readonly string[],
 ): Promise<readonly RootFilesCopy[]> {
   try {
-    return await findRootCopies(storage, known);
+    return await findRootCopies(storage, knownIds);
   } catch (error) {
     if (isStorageError(error) && isObjectError(error)) return [];
     throw error;
@@ -209,7 +209,7 @@ function storeExistsError(url: string): KlosetStoreError {
  */
 async function reconstructStoreFile(
   storage: Storage,
-  known: readonly string[],
+  knownIds: readonly string[],
   error: KlosetStoreError | StorageError,
 ): Promise<StoreFile> {
   if (error.code !== 'object.missing') throw error;
@@ -220,8 +220,8 @@ async function reconstructStoreFile(
       advice: 'Check the store URL, or create a store there with `etcd-kloset init`.',
     });
   }
-  const [id, ...others] = known;
-  if (id !== undefined && others.length === 0) {
+  const [id, ...otherIds] = knownIds;
+  if (id !== undefined && otherIds.length === 0) {
     return buildStoreFile({ id, created: first.modified.toISOString() });
   }
   throw new KlosetStoreError(

@@ -131,19 +131,19 @@ async function restoreAndReadRootFiles(
   copies: readonly RootFilesCopy[],
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Uint8Array>> {
-  const known = new Map(copies.flatMap(({ files }) => [...files]));
+  const knownFiles = new Map(copies.flatMap(({ files }) => [...files]));
   let existing: readonly ObjectInfo[];
   try {
     existing = await listRootFiles(store.storage, signal);
   } catch (error) {
     // Credentials that are limited to one cluster's folder cannot see newer files, so reuse the known ones.
-    if (isStorageError(error) && error.code === 'storage.denied') return known;
+    if (isStorageError(error) && error.code === 'storage.denied') return knownFiles;
     throw error;
   }
-  const lost = findLostRootFiles(copies, collectObjectNames(existing));
+  const lostFiles = findLostRootFiles(copies, collectObjectNames(existing));
   const hasFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
-  await writeBackRootFiles(store, hasFile ? lost : withStoreFile(store, lost), signal);
-  const files = new Map([...(await readIntactRootFiles(store.storage, existing, known, signal)), ...lost]);
+  await writeBackRootFiles(store, hasFile ? lostFiles : withStoreFile(store, lostFiles), signal);
+  const files = new Map([...(await readIntactRootFiles(store.storage, existing, knownFiles, signal)), ...lostFiles]);
   warnIfNoKeyFile(store, [...files.keys()]);
   return files;
 }
@@ -162,9 +162,9 @@ function warnIfNoKeyFile({ storage, warn }: Store, names: readonly string[]): vo
 export async function restoreLostRootFiles(store: Store, copies: readonly RootFilesCopy[]): Promise<void> {
   await runBestEffort(store, 'The lost root files of the store were not restored', async (signal) => {
     const existing = collectObjectNames(await listRootFiles(store.storage, signal));
-    const lost = findLostRootFiles(copies, existing);
-    warnIfNoKeyFile(store, [...existing, ...lost.keys()]);
-    await writeBackRootFiles(store, withStoreFile(store, lost), signal);
+    const lostFiles = findLostRootFiles(copies, existing);
+    warnIfNoKeyFile(store, [...existing, ...lostFiles.keys()]);
+    await writeBackRootFiles(store, withStoreFile(store, lostFiles), signal);
   });
 }
 
@@ -201,13 +201,13 @@ export async function writeBackRootFiles(
       warn?.(`${name} is missing from the store and could not be restored: ${describeError(error)}`);
     }
   }
-  const named = restored.filter((name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined);
-  if (named.length === 0) return;
-  const removalHint = named.some((name) => parseObjectName(name).kind === 'key')
+  const restoredNames = restored.filter((name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined);
+  if (restoredNames.length === 0) return;
+  const removalHint = restoredNames.some((name) => parseObjectName(name).kind === 'key')
     ? ' To remove an owner on purpose, use `etcd-kloset keys remove`.'
     : '';
   warn?.(
-    `Something is deleting files that the whole store depends on. These were missing and were restored from a copy: ${named.join(', ')}.${removalHint}`,
+    `Something is deleting files that the whole store depends on. These were missing and were restored from a copy: ${restoredNames.join(', ')}.${removalHint}`,
   );
 }
 
@@ -225,14 +225,14 @@ export async function findObsoleteRootCopies(
 ): Promise<string[]> {
   if (roots.size <= MAX_COPIES) return [];
   const newestFirst = [...roots].sort(([, a], [, b]) => +b - +a).map(([each]) => rootCopyName(id, each));
-  const listed = await listRootFiles(store.storage, signal);
-  const owners = withoutRemovedKeyFiles(listed.map(({ name }) => stripKeysPrefix(name)));
-  let whole = 0;
+  const listedFiles = await listRootFiles(store.storage, signal);
+  const owners = withoutRemovedKeyFiles(listedFiles.map(({ name }) => stripKeysPrefix(name)));
+  let completeCopies = 0;
   for (const [at, name] of newestFirst.entries()) {
     const copy = owners.length === 0 ? undefined : await readRootCopy(store.storage, name, signal);
     const isOfStore = copy?.storeFile.store === store.id;
-    if (isOfStore && owners.every((each) => copy.files.has(KEYS_PREFIX + each))) whole++;
-    if (whole === 2) return newestFirst.slice(at + 1);
+    if (isOfStore && owners.every((each) => copy.files.has(KEYS_PREFIX + each))) completeCopies++;
+    if (completeCopies === 2) return newestFirst.slice(at + 1);
   }
   return [];
 }
@@ -252,11 +252,11 @@ export async function removeKeyFiles(
   { now = new Date(), signal }: { readonly now?: Date; readonly signal?: AbortSignal } = {},
 ): Promise<string[]> {
   const { storage } = store;
-  const marked = new Set(
+  const removedNames = new Set(
     (await listRootFiles(storage, signal)).map(({ name }) => parseRemovalMarkerName(stripKeysPrefix(name))),
   );
   for (const name of names) {
-    if (marked.has(digestInKeyFileName(name))) continue;
+    if (removedNames.has(digestInKeyFileName(name))) continue;
     const marker = await createRemovalMarker(bundle, name, now);
     await storage.put(KEYS_PREFIX + marker.name, marker.bytes, { signal });
   }
@@ -289,10 +289,10 @@ async function replaceRootCopiesOfCluster(
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const { storage } = store;
-  const older: string[] = [];
+  const olderCopies: string[] = [];
   for await (const { name } of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal }))
-    older.push(name);
-  if (older.length === 0) return [];
+    olderCopies.push(name);
+  if (olderCopies.length === 0) return [];
   await storage.put(
     rootCopyName(cluster, newTimestampedId(now)),
     encodeRootCopy(buildStoreFile(store), files, now),
@@ -301,7 +301,7 @@ async function replaceRootCopiesOfCluster(
     },
   );
   const failures: string[] = [];
-  for (const name of older) {
+  for (const name of olderCopies) {
     try {
       await storage.delete(name, { signal });
     } catch (error) {
@@ -320,29 +320,29 @@ export async function listRootFiles(
   storage: Storage,
   signal: AbortSignal | undefined,
 ): Promise<ObjectInfo[]> {
-  const found: ObjectInfo[] = [];
+  const rootFiles: ObjectInfo[] = [];
   for (const prefix of ROOT_PREFIXES) {
     for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
-      if (parseObjectName(info.name).kind !== 'unknown') found.push(info);
+      if (parseObjectName(info.name).kind !== 'unknown') rootFiles.push(info);
     }
   }
-  return found.sort((a, b) => +a.modified - +b.modified);
+  return rootFiles.sort((a, b) => +a.modified - +b.modified);
 }
 
 /** Reads the intact files, up to the size limit of one copy. */
 async function readIntactRootFiles(
   storage: Storage,
-  listed: readonly ObjectInfo[],
-  known: ReadonlyMap<string, Buffer>,
+  listedFiles: readonly ObjectInfo[],
+  knownFiles: ReadonlyMap<string, Buffer>,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, Buffer>> {
   let bytes = 0;
-  const fitting = listed.filter(({ size }) => (bytes += size) <= MAX_BYTES);
-  const read = await mapConcurrently(fitting, READ_CONCURRENCY, async ({ name }) => {
-    const its = known.get(name) ?? (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)));
-    return its !== undefined && isIntactRootFile(name, its) ? ([[name, its]] as const) : [];
+  const filesWithinLimit = listedFiles.filter(({ size }) => (bytes += size) <= MAX_BYTES);
+  const contents = await mapConcurrently(filesWithinLimit, READ_CONCURRENCY, async ({ name }) => {
+    const fileBytes = knownFiles.get(name) ?? (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)));
+    return fileBytes !== undefined && isIntactRootFile(name, fileBytes) ? ([[name, fileBytes]] as const) : [];
   });
-  return new Map(read.flat());
+  return new Map(contents.flat());
 }
 
 async function runBestEffort(

@@ -24,8 +24,8 @@ export interface StoreFile {
 
 /** Encodes one line of JSON. Its `sha256` field is the hash of the same JSON without that field. */
 export function encodeStoreFile(file: StoreFile): Uint8Array {
-  const plain = pickStoreFileFields(file);
-  return Buffer.from(`${JSON.stringify({ ...plain, sha256: checksum(plain) })}\n`);
+  const fields = pickStoreFileFields(file);
+  return Buffer.from(`${JSON.stringify({ ...fields, sha256: checksum(fields) })}\n`);
 }
 
 /** @throws `store.newer-format`, `object.rotten` */
@@ -113,9 +113,9 @@ export function encodeRootCopy(
   files: ReadonlyMap<string, Uint8Array>,
   now: Date,
 ): Uint8Array[] {
-  const all = [[STORE_FILE, encodeStoreFile(storeFile)] as const, ...files];
+  const allFiles = [[STORE_FILE, encodeStoreFile(storeFile)] as const, ...files];
   const base64 = Object.fromEntries(
-    all.map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),
+    allFiles.map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),
   );
   return appendChecksumTrailer([
     Buffer.from(`${JSON.stringify({ format: 1, time: now.toISOString(), files: base64 })}\n`),
@@ -139,7 +139,7 @@ export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
   return {
     name,
     storeFile: decodeStoreFile(files.get(STORE_FILE)!, name),
-    files: new Map([...files].filter(([each, its]) => isIntactRootFile(each, its))),
+    files: new Map([...files].filter(([each, fileBytes]) => isIntactRootFile(each, fileBytes))),
   };
 }
 
@@ -161,21 +161,21 @@ export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
  * Returns the files that the copies have and the store lacks. Key files with a removal marker, in the store
  * or in a copy, are excluded.
  *
- * @param listed the names of the root files in the store
+ * @param listedNames the names of the root files in the store
  */
 export function findLostRootFiles(
   copies: readonly RootFilesCopy[],
-  listed: ReadonlySet<string>,
+  listedNames: ReadonlySet<string>,
 ): Map<string, Buffer> {
-  const all = new Map(copies.flatMap(({ files }) => [...files]));
+  const allFiles = new Map(copies.flatMap(({ files }) => [...files]));
   const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
   const removed = new Set(
-    [...listed, ...all.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
+    [...listedNames, ...allFiles.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
   );
   return new Map(
-    [...all].filter(([name]) => {
+    [...allFiles].filter(([name]) => {
       const digits = digestInKeyFileName(stripKeysPrefix(name));
-      return !listed.has(name) && (digits === undefined || !removed.has(digits));
+      return !listedNames.has(name) && (digits === undefined || !removed.has(digits));
     }),
   );
 }
@@ -193,7 +193,7 @@ export async function findRootCopies(
 ): Promise<RootFilesCopy[]> {
   const isExpected = ({ storeFile }: RootFilesCopy): boolean =>
     expectedIds.length === 0 || expectedIds.includes(storeFile.store);
-  const found: RootFilesCopy[] = [];
+  const readableCopies: RootFilesCopy[] = [];
   const searchCluster = (cluster: string): Promise<RootFilesCopy | undefined> =>
     findCopyInCluster(storage, cluster, isExpected, signal);
   for await (const { result } of mapInOrder(
@@ -201,14 +201,14 @@ export async function findRootCopies(
     CLUSTER_CONCURRENCY,
     searchCluster,
   )) {
-    if (result !== undefined) found.push(result);
-    if (found.length >= ENOUGH_CLUSTERS && found.some(isExpected)) break;
+    if (result !== undefined) readableCopies.push(result);
+    if (readableCopies.length >= ENOUGH_CLUSTERS && readableCopies.some(isExpected)) break;
   }
-  const matching = found.filter(isExpected);
-  const all = matching.length > 0 ? matching : found;
-  const ids = new Set(all.map(({ storeFile }) => storeFile.store));
+  const matching = readableCopies.filter(isExpected);
+  const candidates = matching.length > 0 ? matching : readableCopies;
+  const ids = new Set(candidates.map(({ storeFile }) => storeFile.store));
   if (ids.size > 1) throw ambiguousCopiesError(storage.url, [...ids]);
-  return all;
+  return candidates;
 }
 
 async function findCopyInCluster(
@@ -217,14 +217,14 @@ async function findCopyInCluster(
   isExpected: (copy: RootFilesCopy) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<RootFilesCopy | undefined> {
-  const listed: ObjectInfo[] = [];
+  const listedFiles: ObjectInfo[] = [];
   for await (const each of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal })) {
-    if (parseObjectName(each.name).kind === 'roots') listed.push(each);
+    if (parseObjectName(each.name).kind === 'roots') listedFiles.push(each);
   }
-  const newestFirst = listed.sort((a, b) => +b.modified - +a.modified).map(({ name }) => name);
-  const older = newestFirst.splice(TRIED_FROM_EACH_END).slice(-TRIED_FROM_EACH_END);
+  const newestFirst = listedFiles.sort((a, b) => +b.modified - +a.modified).map(({ name }) => name);
+  const olderCopies = newestFirst.splice(TRIED_FROM_EACH_END).slice(-TRIED_FROM_EACH_END);
   let first: RootFilesCopy | undefined;
-  for (const name of [...newestFirst, ...older]) {
+  for (const name of [...newestFirst, ...olderCopies]) {
     const copy = await readRootCopy(storage, name, signal);
     if (copy !== undefined && isExpected(copy)) return copy;
     first ??= copy;
@@ -241,8 +241,8 @@ export async function readRootCopy(
   name: string,
   signal?: AbortSignal,
 ): Promise<RootFilesCopy | undefined> {
-  const reading = getObject({ storage }, name, MAX_ROOT_COPY_BYTES, signal);
-  return ignoreObjectError(reading.then((bytes) => decodeRootCopy(bytes, name)));
+  const pendingRead = getObject({ storage }, name, MAX_ROOT_COPY_BYTES, signal);
+  return ignoreObjectError(pendingRead.then((bytes) => decodeRootCopy(bytes, name)));
 }
 
 function ambiguousCopiesError(url: string, ids: readonly string[]): KlosetStoreError {

@@ -48,10 +48,10 @@ export async function confirmSnapshotKept(
     const now = await readStoreClock(folder.store);
     const { digest } = deletionEntryForRecord(snapshot);
     const announcements = [Math.min(+now, findLastFlagDeletion(lists, 'records'))];
-    for (const [id, written] of lists) {
-      if (+now - +written >= deletionTimings(folder.store).settledMs) continue;
+    for (const [id, writtenAt] of lists) {
+      if (+now - +writtenAt >= deletionTimings(folder.store).settledMs) continue;
       if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
-        announcements.push(+written);
+        announcements.push(+writtenAt);
     }
     if (!(await waitForRunningPrunes(folder, announcements, now, options)) || (await exists())) return;
   }
@@ -66,7 +66,7 @@ export async function confirmSnapshotKept(
 }
 
 /**
- * Waits until prunes have finished the deletions announced at the times in `written`. A prune reads the store
+ * Waits until prunes have finished the deletions announced at the times in `writeTimes`. A prune reads the store
  * again before it deletes anything else.
  *
  * @returns whether it had to wait
@@ -74,11 +74,11 @@ export async function confirmSnapshotKept(
  */
 async function waitForRunningPrunes(
   { store }: Folder,
-  written: readonly (Date | number)[],
+  writeTimes: readonly (Date | number)[],
   now: Date,
   { signal, onWait }: PruneWaitOptions,
 ): Promise<boolean> {
-  const last = written.reduce<number>((latest, time) => Math.max(latest, +time), 0);
+  const last = writeTimes.reduce<number>((latest, time) => Math.max(latest, +time), 0);
   const leftMs = last + deletionTimings(store).settledMs - now.getTime();
   if (leftMs <= 0) return false;
   onWait?.(
@@ -112,9 +112,9 @@ export async function listReusableObjects(
   const lists = await listDeletionLists(folder, options.signal);
   const since = await readStoreClock(folder.store);
   const expiring = new Map<string, NeededObject>();
-  for (const [id, written] of lists) {
+  for (const [id, writtenAt] of lists) {
     // The grace period of a newer list outlasts the time that the copy has to write its record.
-    if (+since - +written < graceMs - backupMs - settledMs) continue;
+    if (+since - +writtenAt < graceMs - backupMs - settledMs) continue;
     for (const object of await tryReadDeletionList(folder, id)) expiring.set(object.digest, object);
   }
   return {
@@ -134,14 +134,14 @@ export async function listReusableObjects(
 export async function protectFromPrune(
   folder: Folder,
   before: ReusableObjects,
-  needs: readonly NeededObject[],
+  neededObjects: readonly NeededObject[],
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
   const { store } = folder;
   const isOld = +(await store.storage.now()) - +before.since > deletionTimings(store).backupMs / 2;
   const { since, listing, expiring } = isOld ? await listReusableObjects(folder, options) : before;
-  const wanted = new Set(needs.map(({ digest }) => digest));
-  if (!expiring.some(({ digest }) => wanted.has(digest)))
+  const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
+  if (!expiring.some(({ digest }) => neededDigests.has(digest)))
     return isOld ? { since, listing, expiring } : before;
   const lists = await listDeletionLists(folder, options.signal);
   // Protect all of them, so that the next copied snapshot does not have to wait again.

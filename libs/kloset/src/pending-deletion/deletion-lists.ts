@@ -103,25 +103,25 @@ export class DeletionLists {
   readonly #warn: (sentence: string) => void;
   readonly #lists = new Map<string, DeletionList | undefined>();
   /** For each object, the time of the newest list that names it, and of the newest signed one. */
-  #named = new Map<string, { last: Date; signed?: Date }>();
+  #listTimesByObject = new Map<string, { last: Date; signed?: Date }>();
 
   constructor(cluster: Cluster, warn: (sentence: string) => void) {
     this.#cluster = cluster;
     this.#warn = warn;
   }
 
-  /** @param listed the lists that exist now. New ones are read, and deleted ones are dropped */
-  async refresh(listed: ReadonlyMap<string, Date>): Promise<void> {
-    for (const id of this.#lists.keys()) if (!listed.has(id)) this.#lists.delete(id);
-    for (const [id, written] of listed) {
-      if (!this.#lists.has(id) && !isIdleFlagId(id)) this.#lists.set(id, await this.#readList(id, written));
+  /** @param listedTimes the lists that exist now. New ones are read, and deleted ones are dropped */
+  async refresh(listedTimes: ReadonlyMap<string, Date>): Promise<void> {
+    for (const id of this.#lists.keys()) if (!listedTimes.has(id)) this.#lists.delete(id);
+    for (const [id, writtenAt] of listedTimes) {
+      if (!this.#lists.has(id) && !isIdleFlagId(id)) this.#lists.set(id, await this.#readList(id, writtenAt));
     }
-    this.#named = new Map();
+    this.#listTimesByObject = new Map();
     for (const list of this.#lists.values()) {
       for (const { digest } of list?.objects ?? []) {
         const { written, isSigned } = list!;
-        const { last = written, signed } = this.#named.get(digest) ?? {};
-        this.#named.set(digest, {
+        const { last = written, signed } = this.#listTimesByObject.get(digest) ?? {};
+        this.#listTimesByObject.set(digest, {
           last: written > last ? written : last,
           signed: isSigned && (signed === undefined || written > signed) ? written : signed,
         });
@@ -136,7 +136,7 @@ export class DeletionLists {
    * @param modified when the object was written. Lists from before that time refer to an earlier upload
    */
   pendingSince(digest: string, modified: Date): Date | undefined {
-    const { last, signed } = this.#named.get(digest) ?? {};
+    const { last, signed } = this.#listTimesByObject.get(digest) ?? {};
     return signed === undefined || signed <= modified ? undefined : last;
   }
 
@@ -144,7 +144,7 @@ export class DeletionLists {
    * Returns the lists written before `before` that are obsolete: `isOpen` (still pending deletion) is false
    * for all of their objects.
    */
-  findObsolete(before: Date, isOpen: (object: NeededObject, written: Date) => boolean): string[] {
+  findObsolete(before: Date, isOpen: (object: NeededObject, writtenAt: Date) => boolean): string[] {
     return [...this.#lists].flatMap(([id, list]) =>
       list !== undefined &&
       list.written <= before &&
@@ -154,20 +154,20 @@ export class DeletionLists {
     );
   }
 
-  async #readList(id: string, written: Date): Promise<DeletionList | undefined> {
+  async #readList(id: string, writtenAt: Date): Promise<DeletionList | undefined> {
     const { ring, store, id: folder } = this.#cluster;
     const name = deletionListName(folder, id);
-    const what = { magic: 'KLD', kind: 'doomed', id } as const;
+    const objectKind = { magic: 'KLD', kind: 'doomed', id } as const;
     try {
       return await readObject(store, name, MAX_DELETION_LIST_BYTES, (bytes) => {
         const objects = decodeNeededObjects(parseSignedObject('KLD', bytes, name).body, name);
         try {
-          verifySignedObject(ring, folder, what, bytes, name);
-          return { written, objects, isSigned: true };
+          verifySignedObject(ring, folder, objectKind, bytes, name);
+          return { written: writtenAt, objects, isSigned: true };
         } catch (error) {
           // An unsigned list is accepted, because it can only postpone deletions.
           if (!isObjectError(error)) throw error;
-          return { written, objects, isSigned: false };
+          return { written: writtenAt, objects, isSigned: false };
         }
       });
     } catch (error) {

@@ -40,8 +40,8 @@ export function isIdleFlagId(id: string): boolean {
  */
 export function findLastFlagDeletion(lists: ListTimes, flag: IdleFlag): number {
   const baseline = lists.get(FLAG_BASELINE);
-  const written = +(lists.get(IDLE_FLAGS[flag]) ?? Infinity);
-  return baseline !== undefined && written > +baseline + FLAG_TOLERANCE_MS ? written : -Infinity;
+  const writtenAt = +(lists.get(IDLE_FLAGS[flag]) ?? Infinity);
+  return baseline !== undefined && writtenAt > +baseline + FLAG_TOLERANCE_MS ? writtenAt : -Infinity;
 }
 
 /**

@@ -27,19 +27,19 @@ export async function planHoleRepairs(
 ): Promise<RepairStep[]> {
   const segments = hasOtherSteps ? [] : await readSegmentOutlines(cluster, new Date(0), signal);
   if (segments.length === 0) return [];
-  const listed = [
+  const snapshots = [
     ...(await listSnapshots([cluster])).snapshots,
     ...(await listSnapshots([cluster], 'forgotten')).snapshots,
   ];
   const holes = findClusterHoles(
     segments,
-    listed.map(({ summary }) => summary),
+    snapshots.map(({ summary }) => summary),
   );
   const source = from && { ...cluster, store: { ...from, cache: undefined } };
   const copies = source && holes.length > 0 ? await readSegmentOutlines(source, new Date(0), signal) : [];
   const steps = new Map<string, RepairStep>();
   for (const { after, to, next, isAcknowledged } of holes) {
-    const filling = copies.filter(
+    const segmentsInGap = copies.filter(
       (each) =>
         each.etcdCluster === next.etcdCluster &&
         each.timeline === next.timeline &&
@@ -47,7 +47,7 @@ export async function planHoleRepairs(
         each.to > Math.max(after, each.after),
     );
     const before = steps.size;
-    for (const id of new Set(filling.map(({ rows }) => rows.object))) {
+    for (const id of new Set(segmentsInGap.map(({ rows }) => rows.object))) {
       const object = changeLogObjectName(cluster.id, id);
       if ((await cluster.store.storage.stat(object, { signal })) !== undefined) continue;
       const copy = await findIntactCopy(cluster, object, SEGMENT_BYTES.most, true, from, signal);
@@ -88,16 +88,16 @@ export async function putChangeLogCopy(
 ): Promise<void> {
   const { id } = parseObjectName(name);
   const epoch = decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', bytes, name);
-  const arrived = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
-  if (arrived === undefined) {
+  const arrivedAt = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
+  if (arrivedAt === undefined) {
     await putObject(cluster.store, name, bytes);
     return;
   }
-  if (isJoinedId(id)) return rejoinSegmentsOf(cluster, { id, modified: arrived }, bytes, undefined);
-  if (arrivedAfterEpochEnd(cluster.ring, epoch, arrived)) return;
+  if (isJoinedId(id)) return rejoinSegmentsOf(cluster, { id, modified: arrivedAt }, bytes, undefined);
+  if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return;
   const { head, chunkAt } = splitSegmentObject(bytes, name);
-  const joined = joinSegments(cluster, [
-    { id, arrived, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
+  const joinedSegments = joinSegments(cluster, [
+    { id, arrived: arrivedAt, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
   ]);
-  await putObject(cluster.store, changeLogObjectName(cluster.id, joined.id), joined.parts);
+  await putObject(cluster.store, changeLogObjectName(cluster.id, joinedSegments.id), joinedSegments.parts);
 }

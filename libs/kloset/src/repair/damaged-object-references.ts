@@ -22,22 +22,22 @@ export interface Uses {
 export type ReadContent = (snapshot: string) => Promise<SnapshotContent | undefined>;
 
 export async function collectObjectUses(
-  read: ReadContent,
+  readContent: ReadContent,
   snapshots: readonly string[],
   objects: readonly string[],
 ): Promise<Uses> {
-  const wanted = new Set(objects);
+  const neededDigests = new Set(objects);
   const sizes = new Map<string, number>();
   const claims = new Map<string, Map<number, Claim>>();
   const opaque = new Set<string>();
   const places = new Map<string, { table: string; section: number }>();
   for (const snapshot of snapshots) {
-    const content = await read(snapshot);
+    const content = await readContent(snapshot);
     if (content === undefined) continue;
-    for (const { digest, size } of content.record.needs) if (wanted.has(digest)) sizes.set(digest, size);
+    for (const { digest, size } of content.record.needs) if (neededDigests.has(digest)) sizes.set(digest, size);
     for (const { table, live: _, ...claim } of content.map.rowChunks) {
-      if (wanted.has(claim.digest)) places.set(claim.digest, { table, section: claim.section });
-      if (!wanted.has(table)) continue;
+      if (neededDigests.has(claim.digest)) places.set(claim.digest, { table, section: claim.section });
+      if (!neededDigests.has(table)) continue;
       const tableClaims = claims.get(table) ?? new Map<number, Claim>();
       claims.set(table, tableClaims.set(claim.section, claim));
       if (content.summary.encoding === 'opaque') opaque.add(table);

@@ -84,9 +84,9 @@ export async function findIntactCopy(
   const cached = await store.cache?.get(name, maxBytes);
   if (cached !== undefined && isIntact(cluster, name, cached)) return { bytes: cached, place: 'cache' };
   if (isMissing) {
-    const older = await findIntactVersion(store.storage, name, verify, { maxBytes, signal });
-    if (older !== undefined && 'result' in older) return { bytes: older.result, place: 'older version' };
-    isFrozen ||= older !== undefined;
+    const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes, signal });
+    if (intactVersion !== undefined && 'result' in intactVersion) return { bytes: intactVersion.result, place: 'older version' };
+    isFrozen ||= intactVersion !== undefined;
   }
   return isFrozen ? 'frozen' : undefined;
 }

@@ -22,16 +22,16 @@ interface RowFinder {
  * Rows are immutable, and a backup stores lost rows again. The finder recognizes them by revision and keyed
  * hash.
  *
- * @param lost the table sections of the lost chunks
+ * @param lostSections the table sections of the lost chunks
  */
-export function createRowFinder(lost: readonly TableSection[]): RowFinder {
-  const wanted = new Map<
+export function createRowFinder(lostSections: readonly TableSection[]): RowFinder {
+  const missingRows = new Map<
     string,
     { rebuild: ChunkRebuild & { rows: RowPlaces; found: number }; row: number }[]
   >();
   const rebuilds = new Map<string, ChunkRebuild>();
   let [first, last] = [Infinity, 0];
-  for (const section of lost) {
+  for (const section of lostSections) {
     const columns = decodeColumns(section);
     const rebuild = {
       rows: Array.from({ length: columns.count }, () => undefined) as RowPlaces,
@@ -41,7 +41,7 @@ export function createRowFinder(lost: readonly TableSection[]): RowFinder {
     rebuilds.set(section.digest, rebuild);
     for (let row = 0; row < columns.count; row++) {
       const key = rowIdentity(columns, row);
-      wanted.set(key, [...(wanted.get(key) ?? []), { rebuild, row }]);
+      missingRows.set(key, [...(missingRows.get(key) ?? []), { rebuild, row }]);
       first = Math.min(first, columns.main[row]!);
       last = Math.max(last, columns.main[row]!);
     }
@@ -53,7 +53,7 @@ export function createRowFinder(lost: readonly TableSection[]): RowFinder {
       const columns = decodeColumns(section);
       if (columns.count === 0 || columns.main[columns.count - 1]! < first) return;
       for (let at = 0; at < columns.count; at++) {
-        for (const { rebuild, row } of wanted.get(rowIdentity(columns, at)) ?? []) {
+        for (const { rebuild, row } of missingRows.get(rowIdentity(columns, at)) ?? []) {
           if (rebuild.rows[row] !== undefined) continue;
           rebuild.rows[row] = { chunk: section.digest, row: at };
           rebuild.held[row >>> 3]! |= 1 << (row & 7);
@@ -84,11 +84,11 @@ export function lossAfterRepair(
   map: SnapshotMap,
   { lostChunks, rebuilds }: LostChunks,
 ): Omit<Loss, 'keys' | 'names'> | undefined {
-  const gone = new Set([...lostChunks].filter((digest) => !rebuilds.has(digest)));
-  return measureLoss(summary, map, gone, ({ digest, live, rows }) => {
-    const held = rebuilds.get(digest)?.held;
-    const left = held === undefined ? live : (live?.map((byte, at) => byte & held[at]!) ?? held);
-    return countLiveRows({ live: left, rows });
+  const unrebuiltChunks = new Set([...lostChunks].filter((digest) => !rebuilds.has(digest)));
+  return measureLoss(summary, map, unrebuiltChunks, ({ digest, live, rows }) => {
+    const recoveredRowMap = rebuilds.get(digest)?.held;
+    const remainingRowMap = recoveredRowMap === undefined ? live : (live?.map((byte, at) => byte & recoveredRowMap[at]!) ?? recoveredRowMap);
+    return countLiveRows({ live: remainingRowMap, rows });
   });
 }
 
@@ -100,20 +100,20 @@ export function lostKeyReader(
   cluster: Cluster,
   { lostChunks, rebuilds }: LostChunks,
 ): (map: SnapshotMap) => Promise<Uint8Array[]> {
-  const read = new Map<string, Promise<readonly (Uint8Array | undefined)[]>>();
+  const keysByChunk = new Map<string, Promise<readonly (Uint8Array | undefined)[]>>();
   return async (map) => {
     const names = new Map<string, Uint8Array>();
     for (const { digest, live } of map.rowChunks) {
       if (!lostChunks.has(digest)) continue;
-      const reading = read.get(digest) ?? tryReadUserKeys(cluster, digest);
-      read.set(digest, reading);
-      const held = rebuilds.get(digest)?.held;
-      for (const [row, key] of (await reading).entries()) {
+      const pendingRead = keysByChunk.get(digest) ?? tryReadUserKeys(cluster, digest);
+      keysByChunk.set(digest, pendingRead);
+      const recoveredRowMap = rebuilds.get(digest)?.held;
+      for (const [row, key] of (await pendingRead).entries()) {
         const isBitSet = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
         if (
           key === undefined ||
           (live !== undefined && !isBitSet(live)) ||
-          (held !== undefined && isBitSet(held))
+          (recoveredRowMap !== undefined && isBitSet(recoveredRowMap))
         )
           continue;
         names.set(Buffer.from(key).toString('latin1'), key);

@@ -79,34 +79,34 @@ export async function planRepair(
     signal,
     progress: options.progress,
   });
-  const all = [...problems, ...known];
+  const allProblems = [...problems, ...known];
   const steps: RepairStep[] = [];
-  const left: UnrepairedDamage[] = all
+  const unrepairedDamage: UnrepairedDamage[] = allProblems
     .filter(({ cluster }) => cluster === undefined)
     .map(({ object, message }) => ({ object, why: message }));
   const notes: RepairPlan['notes'][number][] = [];
-  const { cluster: only } = options;
-  for (const id of only === undefined
+  const { cluster: onlyCluster } = options;
+  for (const id of onlyCluster === undefined
     ? await listClusterIds(store)
-    : [await resolveClusterFolder(store.storage, only, ring)]) {
+    : [await resolveClusterFolder(store.storage, onlyCluster, ring)]) {
     const cluster = clusterById({ ...store, onRecovered: store.onRecovered ?? ignoreRecovery }, ring, id);
-    const planned = await planClusterRepair(
+    const clusterPlan = await planClusterRepair(
       cluster,
-      all.filter(
+      allProblems.filter(
         (problem) => problem.cluster === id && (problem.kind !== 'followed' || problem.problem !== 'missing'),
       ),
       options,
     );
-    const repairsSegments = planned.steps.some(({ object }) => parseObjectName(object).kind === 'followed');
-    steps.push(...planned.steps, ...(await planHoleRepairs(cluster, options, repairsSegments)));
-    left.push(...planned.left);
+    const repairsSegments = clusterPlan.steps.some(({ object }) => parseObjectName(object).kind === 'followed');
+    steps.push(...clusterPlan.steps, ...(await planHoleRepairs(cluster, options, repairsSegments)));
+    unrepairedDamage.push(...clusterPlan.left);
     // Keep the damage notes if any object was frozen, because it could not be verified.
-    if (frozen.objects === 0) notes.push({ cluster, damaged: planned.damaged });
+    if (frozen.objects === 0) notes.push({ cluster, damaged: clusterPlan.damaged });
   }
   // Mark losses before writing partial replacements, so that an interrupted repair never leaves a snapshot
   // that only seems complete.
   steps.sort((a, b) => STEP_ORDER.indexOf(a.do) - STEP_ORDER.indexOf(b.do));
-  return { steps, left, notes };
+  return { steps, left: unrepairedDamage, notes };
 }
 
 /** Enables reading from older versions. Deleted objects are reported as repair steps instead. */
@@ -125,7 +125,7 @@ const STEP_ORDER: readonly RepairStep['do'][] = [
 ];
 
 /** The state of one cluster's repair planning. */
-interface Planning {
+interface RepairPlanner {
   readonly cluster: Cluster;
   readonly options: RepairOptions;
   readonly listing: ClusterListing;
@@ -141,9 +141,9 @@ async function planClusterRepair(
   cluster: Cluster,
   problems: readonly CheckProblem[],
   options: RepairOptions,
-): Promise<Planning> {
+): Promise<RepairPlanner> {
   const listing = await listClusterObjects(cluster, options.signal);
-  const planning: Planning = {
+  const planner: RepairPlanner = {
     cluster,
     options,
     listing,
@@ -160,26 +160,26 @@ async function planClusterRepair(
   );
   const replaced = options.from === undefined ? partial : replacements;
   const rebuiltTables = await readRebuiltTables(cluster, replacements);
-  if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planning;
-  const needed: CheckProblem[] = [];
+  if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planner;
+  const neededProblems: CheckProblem[] = [];
   for (const problem of problems) {
     const isNeeded = problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
-    if (isNeeded) needed.push(problem);
-    else await planStandaloneObjectRepair(planning, problem);
+    if (isNeeded) neededProblems.push(problem);
+    else await planStandaloneObjectRepair(planner, problem);
   }
-  needed.push(
+  neededProblems.push(
     ...[...replaced].map(([digest, { kind }]) => lostOriginalProblem(listing, cluster.id, kind, digest)),
   );
-  const marked = await readMarkers(cluster, 'incomplete', listing.markers.incomplete);
+  const incompleteMarkers = await readMarkers(cluster, 'incomplete', listing.markers.incomplete);
   const affected =
     replacements.size > 0
       ? listing.snapshots
-      : [...new Set([...needed.flatMap(({ neededBy }) => neededBy), ...marked.keys()])].sort();
-  const full = new Map([...replacements].filter(([digest]) => !partial.has(digest)));
-  const read = (snapshot: string): Promise<SnapshotContent | undefined> =>
-    readWithReplacements(cluster, snapshot, full);
-  const users = await collectObjectUses(read, affected, [
-    ...needed.map(({ object }) => parseObjectName(object).id),
+      : [...new Set([...neededProblems.flatMap(({ neededBy }) => neededBy), ...incompleteMarkers.keys()])].sort();
+  const fullReplacements = new Map([...replacements].filter(([digest]) => !partial.has(digest)));
+  const readContent = (snapshot: string): Promise<SnapshotContent | undefined> =>
+    readWithReplacements(cluster, snapshot, fullReplacements);
+  const users = await collectObjectUses(readContent, affected, [
+    ...neededProblems.map(({ object }) => parseObjectName(object).id),
     ...[...rebuiltTables.values()].map(({ table }) => table),
   ]);
 
@@ -188,46 +188,46 @@ async function planClusterRepair(
   const partialReplacementObjects = new Set(
     [...partial.values()].flatMap(replacementObjects).map(({ digest }) => digest),
   );
-  for (const problem of needed) {
+  for (const problem of neededProblems) {
     const { id: digest } = parseObjectName(problem.object);
     const size = users.sizes.get(digest);
-    if (size !== undefined && (await planRestoreFromCopy(planning, problem, size))) continue;
-    planning.damaged.add(digest);
+    if (size !== undefined && (await planRestoreFromCopy(planner, problem, size))) continue;
+    planner.damaged.add(digest);
     // Skip it if it has a complete replacement, or is an unneeded part of a partial one.
     if (
-      full.has(digest) ||
+      fullReplacements.has(digest) ||
       (size === undefined && (partial.has(digest) || partialReplacementObjects.has(digest)))
     )
       continue;
     // Without a readable record, the expected content is unknown.
     if (size === undefined || !isPermanentlyLost(problem)) {
-      planning.left.push({ object: problem.object, why: problem.message });
-      planning.undecided.add(digest);
+      planner.left.push({ object: problem.object, why: problem.message });
+      planner.undecided.add(digest);
     } else (problem.kind === 'chunk' ? lostChunks : lostTables).add(digest);
   }
-  const rebuilds = rowsAlreadyRecovered(planning, partial, lostChunks);
-  for (const [digest, rebuild] of await searchForLostRows(planning, lostChunks, lostTables, users)) {
+  const rebuilds = rowsAlreadyRecovered(planner, partial, lostChunks);
+  for (const [digest, rebuild] of await searchForLostRows(planner, lostChunks, lostTables, users)) {
     if (rebuild.found <= (rebuilds.get(digest)?.found ?? 0)) continue;
     rebuilds.set(digest, rebuild);
-    const object = needed.find((problem) => parseObjectName(problem.object).id === digest)!.object;
-    planning.steps.push({ cluster, object, do: 'make chunk', rebuild });
+    const object = neededProblems.find((problem) => parseObjectName(problem.object).id === digest)!.object;
+    planner.steps.push({ cluster, object, do: 'make chunk', rebuild });
   }
-  await planIncompleteMarkers(planning, read, affected, { lostChunks, rebuilds }, marked);
+  await planIncompleteMarkers(planner, readContent, affected, { lostChunks, rebuilds }, incompleteMarkers);
   const sectionsFor = (table: string): Claim[] =>
     [...(users.claims.get(table)?.values() ?? [])].filter((claim) => !lostChunks.has(claim.digest));
-  for (const [lost, { table, described }] of rebuiltTables) {
-    const object = tableName(cluster.id, lost);
+  for (const [lostDigest, { table, described }] of rebuiltTables) {
+    const object = tableName(cluster.id, lostDigest);
     const sections = sectionsFor(table);
     const isBetter = sections.some(({ digest }) => !described.has(digest));
-    if (!isBetter || lostTables.has(table) || planning.steps.some((step) => step.object === object)) continue;
-    planning.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(table) });
+    if (!isBetter || lostTables.has(table) || planner.steps.some((step) => step.object === object)) continue;
+    planner.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(table) });
   }
   for (const digest of lostTables) {
     const sections = sectionsFor(digest);
-    const object = needed.find((problem) => parseObjectName(problem.object).id === digest)!.object;
-    planning.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(digest) });
+    const object = neededProblems.find((problem) => parseObjectName(problem.object).id === digest)!.object;
+    planner.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(digest) });
   }
-  return planning;
+  return planner;
 }
 
 function isPartialReplacementChunk(replacement: Replacement): boolean {
@@ -243,12 +243,12 @@ async function readRebuiltTables(
   replacements: Replacements,
 ): Promise<Map<string, { readonly table: string; readonly described: ReadonlySet<string> }>> {
   const rebuiltTables = new Map<string, { table: string; described: Set<string> }>();
-  for (const [lost, { kind, table }] of replacements) {
+  for (const [lostDigest, { kind, table }] of replacements) {
     if (kind !== 'table') continue;
-    const described = await tryReadSections(cluster, table.digest);
-    rebuiltTables.set(lost, {
+    const sections = await tryReadSections(cluster, table.digest);
+    rebuiltTables.set(lostDigest, {
       table: table.digest,
-      described: new Set(described.map(({ digest }) => digest)),
+      described: new Set(sections.map(({ digest }) => digest)),
     });
   }
   return rebuiltTables;
@@ -268,7 +268,7 @@ function lostOriginalProblem(
 
 /** Returns the rows of each lost chunk that its intact partial replacement already has. */
 function rowsAlreadyRecovered(
-  { listing, damaged }: Planning,
+  { listing, damaged }: RepairPlanner,
   partial: Replacements,
   lostChunks: ReadonlySet<string>,
 ): Map<string, Pick<ChunkRebuild, 'held' | 'found'>> {
@@ -289,11 +289,11 @@ function rowsAlreadyRecovered(
  * Plans the repair of an object other than a needed chunk or table, such as a record, a configuration or an
  * orphan.
  */
-async function planStandaloneObjectRepair(planning: Planning, problem: CheckProblem): Promise<void> {
-  const { cluster, steps, left, listing } = planning;
+async function planStandaloneObjectRepair(planner: RepairPlanner, problem: CheckProblem): Promise<void> {
+  const { cluster, steps, left, listing } = planner;
   const { object, kind, message } = problem;
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
-  if (isReplaceable && (await planRestoreFromCopy(planning, problem, maxObjectBytes(object)))) return;
+  if (isReplaceable && (await planRestoreFromCopy(planner, problem, maxObjectBytes(object)))) return;
   const isOld = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // These can be deleted, because no snapshot needs them or a newer object supersedes them.
   const isDeletable = isOld || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
@@ -318,11 +318,11 @@ function explainUnrepaired({ kind, problem }: CheckProblem, message: string): st
  * @returns true if an intact copy was found, or if a frozen copy must be thawed before anything is decided
  */
 async function planRestoreFromCopy(
-  planning: Planning,
+  planner: RepairPlanner,
   { object, problem }: CheckProblem,
   size: number,
 ): Promise<boolean> {
-  const { cluster, options, steps, left } = planning;
+  const { cluster, options, steps, left } = planner;
   // An unreadable object may be intact, and a copy cannot improve an object whose digest is right.
   const isRestorable = [
     'missing',
@@ -338,8 +338,8 @@ async function planRestoreFromCopy(
   if (copy === undefined) return false;
   if (copy === 'frozen') {
     left.push({ object, why: 'A copy of it is in a cold storage class: thaw that copy first.' });
-    planning.damaged.add(parseObjectName(object).id);
-    planning.undecided.add(parseObjectName(object).id);
+    planner.damaged.add(parseObjectName(object).id);
+    planner.undecided.add(parseObjectName(object).id);
   } else steps.push({ cluster, object, do: 'put back', from: copy.place, size });
   return true;
 }
@@ -354,20 +354,20 @@ function isPermanentlyLost({ problem }: CheckProblem): boolean {
 
 /** Searches all intact chunks for the rows of the lost chunks. */
 async function searchForLostRows(
-  { cluster, listing, damaged, options }: Planning,
+  { cluster, listing, damaged, options }: RepairPlanner,
   lostChunks: ReadonlySet<string>,
   lostTables: ReadonlySet<string>,
   { places }: Uses,
 ): Promise<Map<string, ChunkRebuild>> {
-  const lost: TableSection[] = [];
+  const lostSections: TableSection[] = [];
   for (const digest of lostChunks) {
     const place = places.get(digest);
     if (place === undefined || lostTables.has(place.table)) continue;
     const section = (await tryReadSections(cluster, place.table))[place.section];
-    if (section?.digest === digest) lost.push(section);
+    if (section?.digest === digest) lostSections.push(section);
   }
-  if (lost.length === 0) return new Map();
-  const finder = createRowFinder(lost);
+  if (lostSections.length === 0) return new Map();
+  const finder = createRowFinder(lostSections);
   for (const table of listing.tables.keys()) {
     options.signal?.throwIfAborted();
     for (const section of await tryReadSections(cluster, table)) {
@@ -388,21 +388,21 @@ async function tryReadSections(cluster: Cluster, table: string): Promise<readonl
  * Plans an `incomplete` marker for each new or changed loss, and the removal of markers that no longer apply.
  */
 async function planIncompleteMarkers(
-  { cluster, steps, options, undecided }: Planning,
-  read: ReadContent,
+  { cluster, steps, options, undecided }: RepairPlanner,
+  readContent: ReadContent,
   affected: readonly string[],
-  lost: LostChunks,
-  marked: ReadonlyMap<string, Marker>,
+  lostChunks: LostChunks,
+  incompleteMarkers: ReadonlyMap<string, Marker>,
 ): Promise<void> {
-  const readLostKeys = lostKeyReader(cluster, lost);
+  const readLostKeys = lostKeyReader(cluster, lostChunks);
   for (const snapshot of affected) {
     options.signal?.throwIfAborted();
-    const content = await read(snapshot);
+    const content = await readContent(snapshot);
     if (content === undefined || content.record.needs.some(({ digest }) => undecided.has(digest))) continue;
     const object = snapshotName(cluster.id, snapshot);
-    const marker = marked.get(snapshot);
+    const marker = incompleteMarkers.get(snapshot);
     const before = marker && parseLoss(marker);
-    const loss = lossAfterRepair(content.summary, content.map, lost);
+    const loss = lossAfterRepair(content.summary, content.map, lostChunks);
     if (loss === undefined) {
       if (marker !== undefined) steps.push({ cluster, object, do: 'mark whole', snapshot });
     } else if (

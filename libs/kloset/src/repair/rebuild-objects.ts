@@ -17,7 +17,7 @@ import { type ChunkRebuild } from './repair-types.ts';
 /** Rebuilds a lost table from its chunks, and records the new table as its replacement. */
 export async function rebuildTable(
   cluster: Cluster,
-  lost: string,
+  lostDigest: string,
   { sections, isOpaque }: { readonly sections: readonly Claim[]; readonly isOpaque: boolean },
   now: Date,
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function rebuildTable(
   const rebuilt = Array.from({ length: count }, (): TableSection => NO_SECTION);
   for (const claim of sections) rebuilt[claim.section] = await rebuildSection(cluster, claim, isOpaque);
   const table = await putTable(cluster, rebuilt);
-  await putReplacement(cluster, lost, { kind: 'table', table }, now);
+  await putReplacement(cluster, lostDigest, { kind: 'table', table }, now);
 }
 
 /**
@@ -35,15 +35,15 @@ export async function rebuildTable(
  */
 export async function rebuildChunk(
   cluster: Cluster,
-  lost: string,
+  lostDigest: string,
   { rows, held, found }: ChunkRebuild,
   now: Date,
 ): Promise<void> {
   const { ring, id } = cluster;
   const encoded = new Map<number, Buffer>();
   const tombstones = new Map<number, boolean>();
-  const wanted = rows.flatMap((place, row) => (place === undefined ? [] : [{ place, row }]));
-  for (const [digest, ofChunk] of Map.groupBy(wanted, ({ place }) => place.chunk)) {
+  const locatedRows = rows.flatMap((place, row) => (place === undefined ? [] : [{ place, row }]));
+  for (const [digest, ofChunk] of Map.groupBy(locatedRows, ({ place }) => place.chunk)) {
     const { chunk } = await readAndOpenChunk(cluster, digest);
     const decoded = decodeRowsPayload(chunk.index(), chunk.values());
     for (const { place, row } of ofChunk) {
@@ -53,7 +53,7 @@ export async function rebuildChunk(
       tombstones.set(row, decoded.isTombstone(place.row));
     }
   }
-  const order = wanted.map(({ row }) => row);
+  const order = locatedRows.map(({ row }) => row);
   const parts = order.map((row) => encoded.get(row)!);
   const payload = encodeRowsPayload({
     bytes: Buffer.concat(parts),
@@ -73,7 +73,7 @@ export async function rebuildChunk(
   const { rows: count, plainBytes, firstMain, firstSub } = section;
   await putReplacement(
     cluster,
-    lost,
+    lostDigest,
     {
       kind: 'chunk',
       chunk: { digest: encrypted.digest, size: encrypted.size },

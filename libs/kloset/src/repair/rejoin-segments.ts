@@ -28,9 +28,9 @@ export async function rejoinSegmentsOf(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const name = changeLogObjectName(cluster.id, object.id);
-  const unlessDamaged = <T>(read: () => readonly T[]): readonly T[] => {
+  const unlessDamaged = <T>(readItems: () => readonly T[]): readonly T[] => {
     try {
-      return read();
+      return readItems();
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       return [];

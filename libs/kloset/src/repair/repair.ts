@@ -26,7 +26,7 @@ export async function repair(
   options: Pick<RepairOptions, 'from' | 'signal' | 'now'> = {},
   onStep: (step: RepairStep) => void = () => undefined,
 ): Promise<RepairResult> {
-  const done: RepairStep[] = [];
+  const completedSteps: RepairStep[] = [];
   const failed: { step: RepairStep; error: Error }[] = [];
   /** The lost objects that already have a marker. Many snapshots lose the same ones. */
   const markedLost = new Set<string>();
@@ -35,7 +35,7 @@ export async function repair(
     onStep(step);
     try {
       await executeRepairStep(step, options, markedLost);
-      done.push(step);
+      completedSteps.push(step);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       failed.push({ step, error });
@@ -47,7 +47,7 @@ export async function repair(
     const { notes: ids } = await listClusterObjects(cluster);
     await removeRepairedFromDamageNotes(cluster, ids, isDamaged, options.now?.() ?? new Date());
   }
-  return { done, failed };
+  return { done: completedSteps, failed };
 }
 
 async function executeRepairStep(
@@ -66,9 +66,9 @@ async function executeRepairStep(
     case 'make table':
       return rebuildTable(cluster, digest, step, now);
     case 'mark incomplete':
-      for (const lost of step.loss.objects) {
-        if (!markedLost.has(lost)) await recordNoReplacement(cluster, lost, now);
-        markedLost.add(lost);
+      for (const lostDigest of step.loss.objects) {
+        if (!markedLost.has(lostDigest)) await recordNoReplacement(cluster, lostDigest, now);
+        markedLost.add(lostDigest);
       }
       return putIncompleteMarker(cluster, step.snapshot, step.loss, step.keys, now);
     case 'mark whole':

@@ -32,35 +32,35 @@ export const YOUNG_MERGE_THRESHOLD = 64;
  * @returns for each chunk, whether its live rows should be stored again as if they were new
  */
 export function chunksToRewrite(
-  uses: readonly ChunkUse[],
+  chunkUses: readonly ChunkUse[],
   newBytes: number,
   policy: RewritePolicy,
   isYoung: (digest: string) => boolean = () => false,
 ): boolean[] {
-  const used = uses.map((use, i) => ({ use, i })).filter(({ use }) => use.rows > 0);
-  const rewrite = uses.map(() => false);
-  const mature = used.filter(({ use }) => !isYoung(use.chunk.digest));
+  const usedChunks = chunkUses.map((chunkUse, i) => ({ use: chunkUse, i })).filter(({ use }) => use.rows > 0);
+  const rewrite = chunkUses.map(() => false);
+  const mature = usedChunks.filter(({ use }) => !isYoung(use.chunk.digest));
   for (const { use, i } of mature) {
     if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) rewrite[i] = true;
   }
 
   // Young chunks are left out of the totals, because rewriting other chunks cannot remove their dead rows.
   let live = newBytes;
-  let held = newBytes;
+  let totalBytes = newBytes;
   for (const { use, i } of mature) {
     live += use.bytes;
-    held += rewrite[i] ? use.bytes : use.chunk.plainBytes;
+    totalBytes += rewrite[i] ? use.bytes : use.chunk.plainBytes;
   }
   const deadestFirst = mature
     .filter(({ i }) => !rewrite[i])
     .sort((a, b) => a.use.bytes / a.use.chunk.plainBytes - b.use.bytes / b.use.chunk.plainBytes);
   for (const { use, i } of deadestFirst) {
-    if (live >= held * policy.minTotalLive) break;
+    if (live >= totalBytes * policy.minTotalLive) break;
     rewrite[i] = true;
-    held -= use.chunk.plainBytes - use.bytes;
+    totalBytes -= use.chunk.plainBytes - use.bytes;
   }
 
-  const markSmallChunksForMerge = (among: typeof used, fan?: number): void => {
+  const markSmallChunksForMerge = (among: typeof usedChunks, fan?: number): void => {
     // A chunk with many short rows counts as full. Rewriting it would produce the same chunk every time.
     const small = among.filter(({ use, i }) => !rewrite[i] && use.rows < policy.chunkRows / 2);
     const sizes = small.map(({ use }) => use.bytes);
@@ -69,7 +69,7 @@ export function chunksToRewrite(
   };
   markSmallChunksForMerge(mature);
   markSmallChunksForMerge(
-    used.filter(({ use }) => isYoung(use.chunk.digest)),
+    usedChunks.filter(({ use }) => isYoung(use.chunk.digest)),
     YOUNG_MERGE_THRESHOLD,
   );
   return rewrite;
@@ -82,13 +82,13 @@ export function chunksToRewrite(
  * least `fan` items is merged as a whole. The result lands in a higher tier, so each byte is rewritten once
  * per tier and the number of items stays logarithmic.
  *
- * @param sizes the item sizes. Items of at least `full` bytes are never merged
+ * @param sizes the item sizes. Items of at least `fullSize` bytes are never merged
  * @returns the indexes of the items to merge
  */
-export function chooseIndexesForSizeTieredMerge(sizes: readonly number[], full: number, fan = 8): number[] {
+export function chooseIndexesForSizeTieredMerge(sizes: readonly number[], fullSize: number, fan = 8): number[] {
   const tiers = new Map<number, number[]>();
   sizes.forEach((size, i) => {
-    if (size >= full) return;
+    if (size >= fullSize) return;
     const tier = Math.floor(Math.log2(Math.max(1, size)) / 2);
     const members = tiers.get(tier);
     if (members === undefined) tiers.set(tier, [i]);

@@ -59,29 +59,29 @@ export async function* iterateLiveRows(
 
   while (active.size > 0 || pending.length > 0) {
     const next = pending.at(-1);
-    let least = active.peekMin();
-    if (next !== undefined && (least === undefined || !isBeforeChunk(least, next.chunk))) {
+    let firstCursor = active.peekMin();
+    if (next !== undefined && (firstCursor === undefined || !isBeforeChunk(firstCursor, next.chunk))) {
       pending.pop();
       const cursor = { chunk: next.i, rows: await tables.open(next.chunk), live: next.chunk.live, at: -1 };
       advanceToLiveRow(cursor);
       if (cursor.at < cursor.rows.count) active.add(cursor);
       continue;
     }
-    least = least!;
+    firstCursor = firstCursor!;
     const rival = active.peekSecondMin();
-    if (rival !== undefined && !cursorPrecedes(least, rival))
-      throw duplicateRowError(least, chunks[least.chunk]!);
-    while (least.at < least.rows.count) {
-      if (rival !== undefined && !cursorPrecedes(least, rival)) break;
-      if (next !== undefined && !isBeforeChunk(least, next.chunk)) break;
-      copyRow(least, block);
-      advanceToLiveRow(least);
+    if (rival !== undefined && !cursorPrecedes(firstCursor, rival))
+      throw duplicateRowError(firstCursor, chunks[firstCursor.chunk]!);
+    while (firstCursor.at < firstCursor.rows.count) {
+      if (rival !== undefined && !cursorPrecedes(firstCursor, rival)) break;
+      if (next !== undefined && !isBeforeChunk(firstCursor, next.chunk)) break;
+      copyRow(firstCursor, block);
+      advanceToLiveRow(firstCursor);
       if (block.count === BLOCK_ROWS) {
         yield block;
         block.count = 0;
       }
     }
-    if (least.at < least.rows.count) active.siftDownMin();
+    if (firstCursor.at < firstCursor.rows.count) active.siftDownMin();
     else active.removeMin();
   }
   if (block.count > 0) yield block;
@@ -91,7 +91,7 @@ export async function* iterateLiveRows(
 function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) {
   const users = new Map<string, number>();
   for (const { table } of chunks) users.set(table, (users.get(table) ?? 0) + 1);
-  const held = new Map<string, readonly TableSection[]>();
+  const loadedTables = new Map<string, readonly TableSection[]>();
   return {
     async open(chunk: RowChunk): Promise<RowColumns> {
       try {
@@ -103,11 +103,11 @@ function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) 
   };
 
   async function loadColumns(chunk: RowChunk): Promise<RowColumns> {
-    const sections = held.get(chunk.table) ?? (await loadTable(chunk.table));
-    const left = users.get(chunk.table)! - 1;
-    users.set(chunk.table, left);
-    if (left > 0) held.set(chunk.table, sections);
-    else held.delete(chunk.table);
+    const sections = loadedTables.get(chunk.table) ?? (await loadTable(chunk.table));
+    const remainingUsers = users.get(chunk.table)! - 1;
+    users.set(chunk.table, remainingUsers);
+    if (remainingUsers > 0) loadedTables.set(chunk.table, sections);
+    else loadedTables.delete(chunk.table);
     const section = sections[chunk.section];
     if (section === undefined || !sectionMatchesChunk(section, chunk)) {
       throw new KlosetStoreError(
@@ -216,10 +216,10 @@ export class MinHeap<T> {
   add(item: T): void {
     let at = this.#items.push(item) - 1;
     while (at > 0) {
-      const above = (at - 1) >>> 1;
-      if (!this.#precedes(item, this.#items[above]!)) break;
-      this.#items[at] = this.#items[above]!;
-      at = above;
+      const parentIndex = (at - 1) >>> 1;
+      if (!this.#precedes(item, this.#items[parentIndex]!)) break;
+      this.#items[at] = this.#items[parentIndex]!;
+      at = parentIndex;
     }
     this.#items[at] = item;
   }
@@ -237,12 +237,12 @@ export class MinHeap<T> {
     const item = items[0]!;
     let at = 0;
     for (;;) {
-      let below = at * 2 + 1;
-      if (below >= items.length) break;
-      if (below + 1 < items.length && this.#precedes(items[below + 1]!, items[below]!)) below++;
-      if (!this.#precedes(items[below]!, item)) break;
-      items[at] = items[below]!;
-      at = below;
+      let childIndex = at * 2 + 1;
+      if (childIndex >= items.length) break;
+      if (childIndex + 1 < items.length && this.#precedes(items[childIndex + 1]!, items[childIndex]!)) childIndex++;
+      if (!this.#precedes(items[childIndex]!, item)) break;
+      items[at] = items[childIndex]!;
+      at = childIndex;
     }
     items[at] = item;
   }
@@ -266,15 +266,15 @@ export function createEmptyLiveRowTrackers(chunks: readonly RowChunk[]): ChunkUs
   }));
 }
 
-export function markLive(use: ChunkUse, row: number, size: number): void {
-  use.bits[row >>> 3]! |= 1 << (row & 7);
-  use.rows++;
-  use.bytes += size;
+export function markLive(chunkUse: ChunkUse, row: number, size: number): void {
+  chunkUse.bits[row >>> 3]! |= 1 << (row & 7);
+  chunkUse.rows++;
+  chunkUse.bytes += size;
 }
 
 /** The chunk with its live map, for the new snapshot's record. */
-export function withLiveMap(use: ChunkUse): RowChunk {
-  return { ...use.chunk, live: use.rows === use.chunk.rows ? undefined : use.bits };
+export function withLiveMap(chunkUse: ChunkUse): RowChunk {
+  return { ...chunkUse.chunk, live: chunkUse.rows === chunkUse.chunk.rows ? undefined : chunkUse.bits };
 }
 
 /** @param row the row's index in revision order */
@@ -290,13 +290,13 @@ const MAX_CACHED_TABLE_BYTES = 16 * 1024 * 1024;
  * memory if they are small enough together, and are otherwise read again each time.
  */
 export function createTableLoader(cluster: Cluster, tables: readonly { readonly size: number }[]): LoadTable {
-  const largest = tables.reduce((most, { size }) => Math.max(most, size), 0);
+  const largest = tables.reduce((maxSize, { size }) => Math.max(maxSize, size), 0);
   const load: LoadTable = (digest) => readTable(cluster, digest, largest);
   if (tables.reduce((sum, { size }) => sum + size, 0) > MAX_CACHED_TABLE_BYTES) return load;
-  const held = new Map<string, Promise<readonly TableSection[]>>();
+  const loadedTables = new Map<string, Promise<readonly TableSection[]>>();
   return (digest) => {
-    let table = held.get(digest);
-    if (table === undefined) held.set(digest, (table = load(digest)));
+    let table = loadedTables.get(digest);
+    if (table === undefined) loadedTables.set(digest, (table = load(digest)));
     return table;
   };
 }

@@ -67,10 +67,10 @@ export async function* matchRowsAgainstParent(
         else if (block.main[at]! < main || (block.main[at] === main && block.sub[at]! < sub)) at++;
         else break;
       }
-      const known =
+      const isKnown =
         block?.main[at] === main && block.sub[at] === sub && isSameRow(u32, row, block, hashes, at);
-      chunk[i] = known ? block!.chunk[at]! : -1;
-      index[i] = known ? block!.index[at]! : 0;
+      chunk[i] = isKnown ? block!.chunk[at]! : -1;
+      index[i] = isKnown ? block!.index[at]! : 0;
     }
     yield { batch, chunk, index };
   }

@@ -59,12 +59,12 @@ export function* iterateRowsByKey(
       .filter((cursor) => cursor.next() !== ENDED && cursor.skipTo(start)),
   );
   let lastSize = ENDED;
-  for (let least = runs.smallestRun; least !== undefined; least = runs.smallestRun) {
-    least.isNewKey = least.keySize !== lastSize || runs.sharedPrefixLength !== lastSize;
-    if (least.isNewKey && end !== undefined && !isKeyBefore(least, end)) return;
-    lastSize = least.keySize;
-    yield least;
-    runs.replayAfterAdvance(least.next());
+  for (let run = runs.smallestRun; run !== undefined; run = runs.smallestRun) {
+    run.isNewKey = run.keySize !== lastSize || runs.sharedPrefixLength !== lastSize;
+    if (run.isNewKey && end !== undefined && !isKeyBefore(run, end)) return;
+    lastSize = run.keySize;
+    yield run;
+    runs.replayAfterAdvance(run.next());
   }
 }
 
@@ -84,10 +84,10 @@ export function* rowsOfKey(index: Uint8Array, key: string): Generator<RankedRow>
   while (row.next() !== ENDED && row.key === key);
 }
 
-function isKeyBefore({ keyBytes, keySize }: KeyRow, other: Uint8Array): boolean {
-  const most = Math.min(keySize, other.length);
-  const at = sharedPrefixLength(keyBytes, other, most);
-  return at < most ? keyBytes[at]! < other[at]! : keySize < other.length;
+function isKeyBefore({ keyBytes, keySize }: KeyRow, otherKey: Uint8Array): boolean {
+  const maxLength = Math.min(keySize, otherKey.length);
+  const at = sharedPrefixLength(keyBytes, otherKey, maxLength);
+  return at < maxLength ? keyBytes[at]! < otherKey[at]! : keySize < otherKey.length;
 }
 
 const FIRST_KEY_BYTES = 512;
@@ -143,10 +143,10 @@ class Cursor implements KeyRow, KeyRun {
    */
   next(): number {
     const walk = this.#walk;
-    let common = this.keySize;
+    let commonLength = this.keySize;
     while (walk.next()) {
       this.at++;
-      if (walk.isNewKey) common = Math.min(common, this.#expandKey());
+      if (walk.isNewKey) commonLength = Math.min(commonLength, this.#expandKey());
       if (this.#live !== undefined && !isLive(this.#live, this.#ranks![this.at]!)) continue;
       if (walk.flags & ROW_RAW) {
         if (walk.valueEnd > walk.valueStart) this.#onRaw?.();
@@ -154,7 +154,7 @@ class Cursor implements KeyRow, KeyRun {
       }
       this.main = walk.main;
       this.sub = walk.sub;
-      return common;
+      return commonLength;
     }
     return ENDED;
   }
@@ -169,9 +169,9 @@ class Cursor implements KeyRow, KeyRun {
     const walk = this.#walk;
     const [before, size] = [this.keySize, walk.shared + walk.restSize];
     if (size > this.keyBytes.length) {
-      const more = Buffer.allocUnsafe(size * 2);
-      this.keyBytes.copy(more, 0, 0, before);
-      this.keyBytes = more;
+      const grownKey = Buffer.allocUnsafe(size * 2);
+      this.keyBytes.copy(grownKey, 0, 0, before);
+      this.keyBytes = grownKey;
     }
     this.keySize = size;
     return walk.advanceKey(this.keyBytes, before);
@@ -217,7 +217,7 @@ const ENDED = -1;
 class LoserTree<Run extends KeyRun> {
   readonly #runs: readonly Run[];
   /** For each run, the length of the prefix that its key shares with the key that it last lost to. */
-  readonly #common: Int32Array;
+  readonly #commonLengths: Int32Array;
   /**
    * Index 0 is the winner, and index `n` the loser of match `n`. The inputs of match `n` are `2n` and `2n +
    * 1`; higher indexes denote the runs.
@@ -227,7 +227,7 @@ class LoserTree<Run extends KeyRun> {
   /** @param runs each positioned at its first row */
   constructor(runs: readonly Run[]) {
     this.#runs = runs;
-    this.#common = new Int32Array(runs.length);
+    this.#commonLengths = new Int32Array(runs.length);
     this.#places = new Int32Array(Math.max(1, runs.length));
     this.#places[0] = this.#playMatch(1);
   }
@@ -239,25 +239,25 @@ class LoserTree<Run extends KeyRun> {
 
   /** The length of the prefix that the smallest key shares with the previous smallest key. */
   get sharedPrefixLength(): number {
-    return this.#common[this.#places[0]!] ?? ENDED;
+    return this.#commonLengths[this.#places[0]!] ?? ENDED;
   }
 
   /**
    * Call this after advancing the smallest run.
-   * @param common the length of the prefix that its old and new keys share, or {@link ENDED}
+   * @param commonLength the length of the prefix that its old and new keys share, or {@link ENDED}
    */
-  replayAfterAdvance(common: number): void {
+  replayAfterAdvance(commonLength: number): void {
     const places = this.#places;
-    const all = this.#common;
-    let best = places[0]!;
-    all[best] = common;
-    for (let match = (all.length + best) >>> 1; match > 0; match >>>= 1) {
-      const other = places[match]!;
-      if (this.#isFirst(best, other)) continue;
-      places[match] = best;
-      best = other;
+    const commonLengths = this.#commonLengths;
+    let winner = places[0]!;
+    commonLengths[winner] = commonLength;
+    for (let match = (commonLengths.length + winner) >>> 1; match > 0; match >>>= 1) {
+      const opponent = places[match]!;
+      if (this.#isFirst(winner, opponent)) continue;
+      places[match] = winner;
+      winner = opponent;
     }
-    places[0] = best;
+    places[0] = winner;
   }
 
   #playMatch(match: number): number {
@@ -270,8 +270,8 @@ class LoserTree<Run extends KeyRun> {
   }
 
   #isFirst(a: number, b: number): boolean {
-    const common = this.#common;
-    const [ofA, ofB] = [common[a]!, common[b]!];
+    const commonLengths = this.#commonLengths;
+    const [ofA, ofB] = [commonLengths[a]!, commonLengths[b]!];
     return ofA === ofB ? ofA === ENDED || this.#compare(a, b, ofA) : ofA > ofB;
   }
 
@@ -279,13 +279,13 @@ class LoserTree<Run extends KeyRun> {
     const [left, right] = [this.#runs[a]!, this.#runs[b]!];
     const { keyBytes: leftKey, keySize: leftSize } = left;
     const { keyBytes: rightKey, keySize: rightSize } = right;
-    const most = Math.min(leftSize, rightSize);
-    const at = sharedPrefixLength(leftKey, rightKey, most, from);
+    const maxLength = Math.min(leftSize, rightSize);
+    const at = sharedPrefixLength(leftKey, rightKey, maxLength, from);
     let isFirst: boolean;
-    if (at < most) isFirst = leftKey[at]! < rightKey[at]!;
+    if (at < maxLength) isFirst = leftKey[at]! < rightKey[at]!;
     else if (leftSize !== rightSize) isFirst = leftSize < rightSize;
     else isFirst = left.main === right.main ? left.sub < right.sub : left.main < right.main;
-    this.#common[isFirst ? b : a] = at;
+    this.#commonLengths[isFirst ? b : a] = at;
     return isFirst;
   }
 }

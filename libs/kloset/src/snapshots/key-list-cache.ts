@@ -119,10 +119,10 @@ async function readChunkPrefix(
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
-  const read = (offset: number, end: number): Promise<Buffer> =>
+  const readRange = (offset: number, end: number): Promise<Buffer> =>
     storage.get(name, { offset, length: end - offset }, { signal });
-  const first = await read(0, Math.min(objectSize, CHUNK_PREFIX_BYTES + rows * USUAL_ROW_BYTES));
+  const first = await readRange(0, Math.min(objectSize, CHUNK_PREFIX_BYTES + rows * USUAL_ROW_BYTES));
   const end = bytesToIndexEnd(first, name);
   if (end <= first.length) return first.subarray(0, end);
-  return Buffer.concat([first, await read(first.length, Math.min(end, objectSize))]);
+  return Buffer.concat([first, await readRange(first.length, Math.min(end, objectSize))]);
 }

@@ -61,11 +61,11 @@ export async function chooseLatestSnapshot({ ids, read, now }: LatestInput): Pro
  */
 async function dropTruncatedImports(
   ids: readonly string[],
-  read: LatestInput['read'],
+  readDated: LatestInput['read'],
 ): Promise<readonly string[]> {
   if (ids.length < 2) return ids;
   for (let end = ids.length; end > 0 && end > ids.length - MAX_RECORDS_READ; end--) {
-    const last = await read(ids[end - 1]!);
+    const last = await readDated(ids[end - 1]!);
     const isTruncated = last?.source === 'file' && last.opaqueReason?.startsWith('bbolt.truncated') === true;
     if (!isTruncated) return ids.slice(0, end);
   }
@@ -75,22 +75,22 @@ async function dropTruncatedImports(
 
 async function latestByTime(
   ids: readonly string[],
-  read: LatestInput['read'],
+  readDated: LatestInput['read'],
   now: LatestInput['now'],
 ): Promise<Latest | undefined> {
   const top = ids.at(-1);
   if (top === undefined) return undefined;
   const firstInFuture = await findFirstFutureIndex(ids, now);
-  if (firstInFuture === ids.length) return chooseLatestPastDatedSnapshot(ids, read);
+  if (firstInFuture === ids.length) return chooseLatestPastDatedSnapshot(ids, readDated);
 
   const past = ids.slice(0, firstInFuture);
   const last = past.at(-1);
   const isLater =
-    last !== undefined && (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), read));
-  const wrong = `snapshot ${top} is dated in the future, so a clock was wrong`;
+    last !== undefined && (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), readDated));
+  const clockWarning = `snapshot ${top} is dated in the future, so a clock was wrong`;
   return isLater
-    ? { id: last, doubt: `${wrong}: the latest snapshot is ${last}, which came after it` }
-    : { id: top, doubt: `${wrong}: it is still the latest snapshot` };
+    ? { id: last, doubt: `${clockWarning}: the latest snapshot is ${last}, which came after it` }
+    : { id: top, doubt: `${clockWarning}: it is still the latest snapshot` };
 }
 
 /** Returns the index of the first future-dated id, or `ids.length` if there is none. */
@@ -106,21 +106,21 @@ async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<D
 /** Handles a snapshot that was dated ahead, but whose timestamp is in the past by now. */
 async function chooseLatestPastDatedSnapshot(
   ids: readonly string[],
-  read: LatestInput['read'],
+  readDated: LatestInput['read'],
 ): Promise<Latest> {
   const [before, id] = ids.length > 1 ? [ids.at(-2)!, ids.at(-1)!] : [undefined, ids[0]!];
   if (before === undefined) return { id };
-  const newest = await read(id);
+  const newest = await readDated(id);
   if (newest?.etcd.clusterId === undefined || newest.copiedFrom !== undefined) return { id };
   if (newest.parent === before) return { id };
-  const other = await read(before);
-  if (other?.parent === id && other.source === 'cluster' && other.copiedFrom === undefined) {
+  const previousSnapshot = await readDated(before);
+  if (previousSnapshot?.parent === id && previousSnapshot.source === 'cluster' && previousSnapshot.copiedFrom === undefined) {
     // A slow backup may choose its parent after a later backup has finished. Within a timeline, the revision shows that.
     const isSameTimeline =
-      isSameEtcdCluster(other, newest) &&
-      other.etcd.timeline !== undefined &&
-      other.etcd.timeline === newest.etcd.timeline;
-    if (isSameTimeline && other.revision < newest.revision) return { id };
+      isSameEtcdCluster(previousSnapshot, newest) &&
+      previousSnapshot.etcd.timeline !== undefined &&
+      previousSnapshot.etcd.timeline === newest.etcd.timeline;
+    if (isSameTimeline && previousSnapshot.revision < newest.revision) return { id };
     return {
       id: before,
       doubt: `${id} has a later time, but was taken first: the latest snapshot is ${before}`,
@@ -129,24 +129,24 @@ async function chooseLatestPastDatedSnapshot(
   // A missing parent is no evidence, because snapshots can be copied individually.
   if (newest.parent === undefined || !ids.includes(newest.parent)) return { id };
   const isBehind =
-    other !== undefined &&
-    isSameEtcdCluster(other, newest) &&
-    (other.etcd.timeline ?? Infinity) >= (newest.etcd.timeline ?? 0) &&
-    other.revision > newest.revision;
+    previousSnapshot !== undefined &&
+    isSameEtcdCluster(previousSnapshot, newest) &&
+    (previousSnapshot.etcd.timeline ?? Infinity) >= (newest.etcd.timeline ?? 0) &&
+    previousSnapshot.revision > newest.revision;
   if (!isBehind) return { id };
-  const doubt =
+  const uncertainty =
     `${id} has a later time but an earlier revision, so a clock was probably wrong: ` +
     `the latest snapshot is ${before}`;
-  return { id: before, doubt };
+  return { id: before, doubt: uncertainty };
 }
 
 /** Whether a snapshot with a past timestamp was taken from the cluster after the future-dated ones. */
 async function wasTakenAfterFutureDatedSnapshots(
   past: readonly string[],
   future: readonly string[],
-  read: LatestInput['read'],
+  readDated: LatestInput['read'],
 ): Promise<boolean> {
-  const first = await read(future[0]!);
+  const first = await readDated(future[0]!);
   const parent = first?.copiedFrom === undefined ? first?.parent : undefined;
   const parentIndex = parent === undefined ? -1 : past.indexOf(parent);
   // The parent and all snapshots before it existed before the clock went wrong, so they are older.
@@ -155,10 +155,10 @@ async function wasTakenAfterFutureDatedSnapshots(
     .slice(-MAX_RECORDS_READ)
     .reverse();
   for (const id of candidates) {
-    const candidate = await read(id);
+    const candidate = await readDated(id);
     if (candidate?.source !== 'cluster') continue;
     if (parentIndex !== -1) return true;
-    const newest = future.length === 1 ? first : await read(future.at(-1)!);
+    const newest = future.length === 1 ? first : await readDated(future.at(-1)!);
     return (
       newest !== undefined && isSameEtcdCluster(candidate, newest) && candidate.revision >= newest.revision
     );
@@ -183,10 +183,10 @@ export function sortByCreation<S extends Pick<SnapshotSummary, 'id' | 'revision'
   const misdated = latest === undefined ? [] : snapshots.filter(({ id }) => id > latest);
   const [first] = misdated;
   if (first === undefined) return snapshots;
-  const others = snapshots.slice(0, -misdated.length);
-  const parent = others.findIndex(({ id }) => id === first.parent);
-  const place = parent === -1 ? others.findLastIndex(({ revision }) => revision <= first.revision) : parent;
+  const earlierSnapshots = snapshots.slice(0, -misdated.length);
+  const parent = earlierSnapshots.findIndex(({ id }) => id === first.parent);
+  const place = parent === -1 ? earlierSnapshots.findLastIndex(({ revision }) => revision <= first.revision) : parent;
   // The latest snapshot stays last, whatever its revision.
-  const at = Math.min(place + 1, others.length - 1);
-  return [...others.slice(0, at), ...misdated, ...others.slice(at)];
+  const at = Math.min(place + 1, earlierSnapshots.length - 1);
+  return [...earlierSnapshots.slice(0, at), ...misdated, ...earlierSnapshots.slice(at)];
 }

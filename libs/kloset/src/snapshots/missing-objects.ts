@@ -39,8 +39,8 @@ export async function listMissingObjects(
 export async function hasOlderVersions({ store }: Cluster, names: readonly string[]): Promise<boolean> {
   for (const name of names) {
     const versions = parseObjectName(name).kind === 'incomplete' ? undefined : store.storage.versions;
-    const older = versions && (await ignoreObjectError(versions.list(name)));
-    if (older?.some(({ isCurrent }) => !isCurrent) !== true) return false;
+    const olderVersions = versions && (await ignoreObjectError(versions.list(name)));
+    if (olderVersions?.some(({ isCurrent }) => !isCurrent) !== true) return false;
   }
   return true;
 }

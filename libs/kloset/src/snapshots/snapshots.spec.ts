@@ -169,9 +169,9 @@ describe('listing snapshots', () => {
 
   it('fails if the storage is unavailable, instead of reporting records as unreadable', async () => {
     await put('prod', A, B);
-    const away = new StorageError('storage.unreachable', 'it is away', { retryable: true });
-    test.storage.get = () => Promise.reject(away);
-    await expect(listSnapshots(await selectClusters(test.store, test.ring))).rejects.toBe(away);
+    const unavailableError = new StorageError('storage.unreachable', 'it is away', { retryable: true });
+    test.storage.get = () => Promise.reject(unavailableError);
+    await expect(listSnapshots(await selectClusters(test.store, test.ring))).rejects.toBe(unavailableError);
   });
 
   it('returns only the snapshots of the named cluster', async () => {

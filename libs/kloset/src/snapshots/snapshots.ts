@@ -77,31 +77,31 @@ const READ_CONCURRENCY = 16;
 /**
  * Lists the snapshots of the given clusters, oldest first.
  *
- * @param which `forgotten` lists the snapshots that are forgotten but not pruned yet. Default: `kept`
+ * @param selection `forgotten` lists the snapshots that are forgotten but not pruned yet. Default: `kept`
  */
 export async function listSnapshots(
   clusters: readonly Cluster[],
-  which: 'kept' | 'forgotten' = 'kept',
-  known?: ClusterListing,
+  selection: 'kept' | 'forgotten' = 'kept',
+  knownListing?: ClusterListing,
 ): Promise<SnapshotList> {
   const snapshots: ListedSnapshot[] = [];
   const unreadable: UnreadableSnapshot[] = [];
   for (const cluster of clusters) {
-    const listing = known ?? (await listClusterObjects(cluster));
+    const listing = knownListing ?? (await listClusterObjects(cluster));
     const forgotten = await readForgottenIds(cluster, listing);
-    const ids = listing.snapshots.filter((id) => forgotten.has(id) === (which === 'forgotten'));
+    const ids = listing.snapshots.filter((id) => forgotten.has(id) === (selection === 'forgotten'));
     const pinned = await readMarkers(cluster, 'pinned', listing.markers.pinned);
     const incomplete = await readIncompleteIds(cluster, listing.markers);
-    await withSummaryCache(cluster, listing, (read) =>
+    await withSummaryCache(cluster, listing, (loadSummary) =>
       forEachConcurrently(ids, { atOnce: READ_CONCURRENCY }, async (id) => {
         try {
-          const { summary, epoch } = await read(id);
-          const late = detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id));
+          const { summary, epoch } = await loadSummary(id);
+          const lateArrival = detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id));
           const marker = pinned.get(id);
           snapshots.push({
             cluster,
             summary,
-            ...(late !== undefined && { late }),
+            ...(lateArrival !== undefined && { late: lateArrival }),
             isPinned: marker !== undefined && isPinned(marker),
             isIncomplete: incomplete.has(id),
           });
@@ -122,9 +122,9 @@ export async function readForgottenIds(
   cluster: Cluster,
   { markers, snapshots }: Pick<ClusterListing, 'markers' | 'snapshots'>,
 ): Promise<ReadonlySet<string>> {
-  const listed = new Set(snapshots);
-  const marked = markers.forgotten.filter((id) => listed.has(id));
-  return marked.length === 0 ? new Set() : new Set((await readMarkers(cluster, 'forgotten', marked)).keys());
+  const listedIds = new Set(snapshots);
+  const forgottenIds = markers.forgotten.filter((id) => listedIds.has(id));
+  return forgottenIds.length === 0 ? new Set() : new Set((await readMarkers(cluster, 'forgotten', forgottenIds)).keys());
 }
 
 /** The latest snapshot of a cluster. `content` is set if its record was read during the search. */
@@ -147,22 +147,22 @@ export async function findLatestSnapshot(
 ): Promise<LatestOfCluster | undefined> {
   const { ring } = cluster;
   const contents = new Map<string, SnapshotContent>();
-  const read = async (id: string): Promise<SnapshotContent | undefined> => {
+  const loadContent = async (id: string): Promise<SnapshotContent | undefined> => {
     const content = contents.get(id) ?? (await ignoreObjectError(readSnapshot(cluster, id)));
     if (content !== undefined) contents.set(id, content);
     return content;
   };
   const checkLateArrival = async (id: string): Promise<LateArrival | undefined> => {
-    const arrived = arrivals.get(id);
+    const arrivedAt = arrivals.get(id);
     // A record that was written before any epoch ended cannot be late, so it is not read here.
-    const isSuspect = arrived !== undefined && arrivedAfterEpochEnd(ring, ring.epochs[0]!.epoch, arrived);
-    const content = isSuspect ? await read(id) : undefined;
-    return content && detectLateArrival(ring, content.record.epoch, id, arrived);
+    const isSuspect = arrivedAt !== undefined && arrivedAfterEpochEnd(ring, ring.epochs[0]!.epoch, arrivedAt);
+    const content = isSuspect ? await loadContent(id) : undefined;
+    return content && detectLateArrival(ring, content.record.epoch, id, arrivedAt);
   };
   const timely = await dropLateSnapshots(ids, checkLateArrival);
   const latest = await chooseLatestSnapshot({
     ids: timely.ids,
-    read: async (id) => (timely.counts(await checkLateArrival(id)) ? (await read(id))?.summary : undefined),
+    read: async (id) => (timely.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined),
     // Some backends need write permission to read their clock, so fall back to the local clock.
     now: () => cluster.store.storage.now().catch(() => new Date()),
   });
@@ -212,15 +212,15 @@ async function applyRepairs(
 ): Promise<ResolvedSnapshot> {
   const replacements = await readReplacements(cluster, markers?.replaced ?? [], { needs: record.needs });
   const repairedMap = applyReplacementsToMap(map, replacements);
-  const marked = markers?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
-  if (replacements.size === 0 && marked === undefined) return { summary, map };
-  const gone = await findStillLostChunks(cluster, markers?.replaced ?? [], marked?.objects ?? []);
-  const loss = measureLoss(summary, repairedMap, gone);
+  const recordedLoss = markers?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
+  if (replacements.size === 0 && recordedLoss === undefined) return { summary, map };
+  const lostChunks = await findStillLostChunks(cluster, markers?.replaced ?? [], recordedLoss?.objects ?? []);
+  const loss = measureLoss(summary, repairedMap, lostChunks);
   if (loss === undefined) return { summary, map: repairedMap };
   return {
     summary,
-    map: withoutChunks(repairedMap, gone),
-    loss: { ...loss, keys: marked?.keys ?? 0, names: marked?.names },
+    map: withoutChunks(repairedMap, lostChunks),
+    loss: { ...loss, keys: recordedLoss?.keys ?? 0, names: recordedLoss?.names },
   };
 }
 
@@ -233,8 +233,8 @@ export async function readIncompleteIds(
   cluster: Cluster,
   markers: LossMarkers,
 ): Promise<ReadonlySet<string>> {
-  const marked = await readMarkers(cluster, 'incomplete', markers.incomplete);
-  const found = await mapConcurrently(marked, READ_CONCURRENCY, async ([id, marker]) => {
+  const incompleteMarkers = await readMarkers(cluster, 'incomplete', markers.incomplete);
+  const losses = await mapConcurrently(incompleteMarkers, READ_CONCURRENCY, async ([id, marker]) => {
     // A newer version wrote this marker in a form that we cannot interpret, so assume that the loss remains.
     if (parseLoss(marker) === undefined) return [id];
     try {
@@ -245,7 +245,7 @@ export async function readIncompleteIds(
       return [id];
     }
   });
-  return new Set(found.flat());
+  return new Set(losses.flat());
 }
 
 function incompleteError(id: string, loss: Loss): KlosetStoreError {
@@ -273,26 +273,26 @@ export async function findSnapshot(
   clusterName?: string,
 ): Promise<FoundSnapshot> {
   const clusters = await selectClusters(store, ring, clusterName);
-  const all: { cluster: Cluster; id: string }[] = [];
+  const candidates: { cluster: Cluster; id: string }[] = [];
   const listings = new Map<string, ClusterListing>();
   for (const cluster of clusters) {
     const listing = await listClusterObjects(cluster);
     listings.set(cluster.id, listing);
     // A forgotten snapshot can still be used by id until it is pruned.
     const forgotten = reference === 'latest' ? await readForgottenIds(cluster, listing) : new Set();
-    for (const id of listing.snapshots) if (!forgotten.has(id)) all.push({ cluster, id });
+    for (const id of listing.snapshots) if (!forgotten.has(id)) candidates.push({ cluster, id });
   }
-  const deleted = await findDeletedSnapshot(store, clusters, reference, all);
+  const deleted = await findDeletedSnapshot(store, clusters, reference, candidates);
   if (deleted !== undefined) return deleted;
   const where =
     clusterName === undefined ? `the store ${store.storage.url}` : `cluster ${JSON.stringify(clusterName)}`;
-  if (all.length === 0) {
+  if (candidates.length === 0) {
     throw new KlosetStoreError('snapshot.none', `there is no snapshot in ${where}`, {
       advice: 'Run `etcd-kloset snapshots` to list all snapshots. Cluster names are case-sensitive.',
     });
   }
   if (reference === 'latest') {
-    const holders = new Set(all.map(({ cluster }) => cluster.id));
+    const holders = new Set(candidates.map(({ cluster }) => cluster.id));
     if (holders.size > 1) {
       throw new KlosetStoreError(
         'snapshot.ambiguous',
@@ -302,10 +302,10 @@ export async function findSnapshot(
         },
       );
     }
-    const { cluster } = all[0]!;
+    const { cluster } = candidates[0]!;
     const latest = await findLatestComplete(
       cluster,
-      all.map(({ id }) => id),
+      candidates.map(({ id }) => id),
       listings.get(cluster.id)!,
     );
     if (latest !== undefined) return { ...latest, cluster, markers: listings.get(cluster.id)?.markers };
@@ -314,8 +314,8 @@ export async function findSnapshot(
         'The existing snapshots were imported from damaged files or have permanently lost data. Specify one by its id.',
     });
   }
-  const exact = all.filter(({ id }) => id === reference.toLowerCase());
-  const matches = exact.length > 0 ? exact : all.filter(({ id }) => id.startsWith(reference.toLowerCase()));
+  const exactMatches = candidates.filter(({ id }) => id === reference.toLowerCase());
+  const matches = exactMatches.length > 0 ? exactMatches : candidates.filter(({ id }) => id.startsWith(reference.toLowerCase()));
   if (matches.length === 0) {
     throw new KlosetStoreError(
       'snapshot.not-found',
@@ -337,8 +337,8 @@ export async function findSnapshot(
       },
     );
   }
-  const [found] = matches as [(typeof matches)[0]];
-  return { ...found, markers: listings.get(found.cluster.id)?.markers };
+  const [match] = matches as [(typeof matches)[0]];
+  return { ...match, markers: listings.get(match.cluster.id)?.markers };
 }
 
 /**
@@ -363,20 +363,20 @@ async function findLatestComplete(
   ids: readonly string[],
   { markers, arrivals }: Pick<ClusterListing, 'markers' | 'arrivals'>,
 ): Promise<LatestOfCluster | undefined> {
-  let left = ids;
-  let passed: string | undefined;
+  let remainingIds = ids;
+  let skippedReason: string | undefined;
   for (;;) {
-    const latest = await findLatestSnapshot(cluster, left, arrivals);
+    const latest = await findLatestSnapshot(cluster, remainingIds, arrivals);
     const loss =
       latest !== undefined && markers.incomplete.includes(latest.id)
         ? (await resolveSnapshot({ ...latest, cluster, markers }, true)).loss
         : undefined;
     if (latest === undefined || loss === undefined) {
-      if (latest === undefined || passed === undefined) return latest;
-      return { ...latest, doubt: `${passed}: the latest complete snapshot is ${latest.id}` };
+      if (latest === undefined || skippedReason === undefined) return latest;
+      return { ...latest, doubt: `${skippedReason}: the latest complete snapshot is ${latest.id}` };
     }
-    passed ??= `snapshot ${latest.id} has permanently lost ${describeLoss(loss)}`;
-    left = left.filter((id) => id !== latest.id);
+    skippedReason ??= `snapshot ${latest.id} has permanently lost ${describeLoss(loss)}`;
+    remainingIds = remainingIds.filter((id) => id !== latest.id);
   }
 }
 
@@ -388,19 +388,19 @@ async function findDeletedSnapshot(
   store: Store,
   clusters: readonly Cluster[],
   reference: string,
-  listed: readonly { readonly id: string }[],
+  listedSnapshots: readonly { readonly id: string }[],
 ): Promise<{ cluster: Cluster; id: string } | undefined> {
   const id = reference.toLowerCase();
   const isWanted =
     store.onRecovered !== undefined &&
     parseObjectName(`${clusterPrefix('0'.repeat(32))}snapshots/${id}`).kind === 'snapshot' &&
-    !listed.some((each) => each.id === id);
+    !listedSnapshots.some((each) => each.id === id);
   if (!isWanted) return undefined;
   for (const cluster of clusters) {
     try {
       // Bypass the cache, because a cached record does not prove that the store has it.
-      const here = { ...cluster, store: { ...store, cache: undefined } };
-      await readSummary(here, id);
+      const uncachedCluster = { ...cluster, store: { ...store, cache: undefined } };
+      await readSummary(uncachedCluster, id);
       return { cluster, id };
     } catch (error) {
       if (!(error instanceof KlosetStoreError) || error.code !== 'object.missing') throw error;
@@ -410,6 +410,6 @@ async function findDeletedSnapshot(
 }
 
 async function formatClusterNames(store: Store, ring: KeyRing, ids: ReadonlySet<string>): Promise<string> {
-  const named = (await listClusters(store, ring)).filter(({ cluster }) => ids.has(cluster.id));
-  return named.map(({ name }) => name).join(', ');
+  const namedClusters = (await listClusters(store, ring)).filter(({ cluster }) => ids.has(cluster.id));
+  return namedClusters.map(({ name }) => name).join(', ');
 }

@@ -39,34 +39,34 @@ const MAX_CACHE_FILE_BYTES = 256 * 1024 * 1024;
 export async function withSummaryCache<T>(
   cluster: Cluster,
   { arrivals }: Pick<ClusterListing, 'arrivals'>,
-  work: (read: ReadSummary) => Promise<T>,
+  work: (loadSummary: ReadSummary) => Promise<T>,
 ): Promise<T> {
   const { store, ring, id: folder } = cluster;
   const packName = summariesCacheName(folder);
   const before = decryptCacheFile(cluster, await store.cache?.get(packName, MAX_CACHE_FILE_BYTES));
-  const seen = new Map<string, CachedSummary>();
-  let fresh = 0;
-  const read: ReadSummary = async (id) => {
+  const seenSummaries = new Map<string, CachedSummary>();
+  let newCount = 0;
+  const loadSummary: ReadSummary = async (id) => {
     const name = snapshotName(folder, id);
     const modified = arrivals.get(id)?.getTime() ?? 0;
     const packed = before.get(id);
     if (packed?.modified === modified) {
-      seen.set(id, packed);
+      seenSummaries.set(id, packed);
       return packed;
     }
     return readObject(store, name, RECORD_BYTES, (bytes) => {
       const record = parseSnapshotRecord(bytes, name);
       const summary = decryptSummary(ring, folder, id, record, name);
-      fresh++;
-      const read = { id, modified, epoch: record.epoch, summary };
-      seen.set(id, read);
-      return read;
+      newCount++;
+      const cacheEntry = { id, modified, epoch: record.epoch, summary };
+      seenSummaries.set(id, cacheEntry);
+      return cacheEntry;
     });
   };
-  const result = await work(read);
-  if (fresh > 0) {
-    const plain = Buffer.from(JSON.stringify([...seen.values()]));
-    await store.cache?.put(packName, encryptMetadata(encryptionParams(cluster), compress(plain)));
+  const result = await work(loadSummary);
+  if (newCount > 0) {
+    const plaintext = Buffer.from(JSON.stringify([...seenSummaries.values()]));
+    await store.cache?.put(packName, encryptMetadata(encryptionParams(cluster), compress(plaintext)));
   }
   return result;
 }
@@ -74,12 +74,12 @@ export async function withSummaryCache<T>(
 /**
  * Returns an empty map if the cache file is missing, corrupt, or was written with a different summary schema.
  */
-function decryptCacheFile(cluster: Cluster, sealed: Buffer | undefined): Map<string, CachedSummary> {
-  if (sealed === undefined) return new Map();
+function decryptCacheFile(cluster: Cluster, ciphertext: Buffer | undefined): Map<string, CachedSummary> {
+  if (ciphertext === undefined) return new Map();
   try {
-    const compressed = decryptMetadata(encryptionParams(cluster), sealed);
-    const plain = zstdDecompressSync(compressed, { maxOutputLength: MAX_CACHE_FILE_BYTES });
-    const packed = JSON.parse(plain.toString()) as readonly CachedSummary[];
+    const compressed = decryptMetadata(encryptionParams(cluster), ciphertext);
+    const plaintext = zstdDecompressSync(compressed, { maxOutputLength: MAX_CACHE_FILE_BYTES });
+    const packed = JSON.parse(plaintext.toString()) as readonly CachedSummary[];
     return new Map(packed.map((each) => [each.id, each]));
   } catch {
     return new Map();

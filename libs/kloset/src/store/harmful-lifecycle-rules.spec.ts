@@ -12,7 +12,7 @@ const EXPIRES: LifecycleRule = {
 };
 const FREEZES: LifecycleRule = { ...EXPIRES, does: 'move', storageClass: 'GLACIER' };
 
-async function judged(rule: Partial<LifecycleRule>, chunkClass?: string): Promise<string[]> {
+async function listRuleWarnings(rule: Partial<LifecycleRule>, chunkClass?: string): Promise<string[]> {
   const storage = {
     cold: { chunkClass },
     lifecycle: { rules: () => Promise.resolve([{ ...EXPIRES, ...rule }]) },
@@ -63,15 +63,15 @@ describe('a bucket lifecycle rule', () => {
       [],
     ],
   ])('%s', async (_what, rule, expected) => {
-    expect(await judged(rule)).toEqual(expected);
+    expect(await listRuleWarnings(rule)).toEqual(expected);
   });
 
   it('is reported with every kind of object that it deletes', async () => {
-    const [all] = await judged({});
+    const [all] = await listRuleWarnings({});
     expect(all).toMatch(/^fatal: kloset\.json, key files, snapshots, tables, chunks, configurations/);
   });
 
   it('may archive chunks if the store URL already selects a cold class', async () => {
-    expect(await judged({ ...FREEZES, prefix: `${CLUSTER}chunks/`, afterDays: 1 }, 'GLACIER')).toEqual([]);
+    expect(await listRuleWarnings({ ...FREEZES, prefix: `${CLUSTER}chunks/`, afterDays: 1 }, 'GLACIER')).toEqual([]);
   });
 });

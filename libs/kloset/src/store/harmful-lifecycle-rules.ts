@@ -20,7 +20,7 @@ const MEBIBYTE = 1024 * 1024;
  * character) and largest size. Notes, reports and root file copies are not listed, because they are renewed
  * or expendable.
  */
-const NEEDED = [
+const NEEDED_OBJECTS = [
   { what: 'kloset.json', name: 'kloset.json', maxBytes: 1024 },
   { what: 'key files', name: `keys/${'*'.repeat(100)}`, maxBytes: MEBIBYTE },
   ...(
@@ -34,8 +34,8 @@ const NEEDED = [
       ['repair markers', 'replaced', MEBIBYTE],
       ['repair markers', 'incomplete', MEBIBYTE],
     ] as const
-  ).map(([what, folder, maxBytes]) => ({
-    what,
+  ).map(([description, folder, maxBytes]) => ({
+    what: description,
     name: `clusters/${'*'.repeat(32)}/${folder}/${'*'.repeat(64)}`,
     maxBytes,
   })),
@@ -85,31 +85,31 @@ export async function requireHarmlessRules(storage: Storage, signal?: AbortSigna
 function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): HarmfulRule[] {
   const { id, does, storageClass, afterDays } = rule;
   if (does === 'move' && !isFrozenClass(storageClass) && rule.mayFreeze !== true) return [];
-  const reached = new Set(
-    NEEDED.filter(
+  const affectedObjects = new Set(
+    NEEDED_OBJECTS.filter(
       ({ name, maxBytes }) => canPatternStartWith(name, rule.prefix) && rule.minBytes <= maxBytes,
     ).map(({ what }) => what),
   );
   // If the store URL selects a cold class for chunks, the owner wants them archived.
-  if (does === 'move' && isFrozenClass(cold?.chunkClass)) reached.delete('chunks');
-  if (reached.size === 0) return [];
-  const what = [...reached].join(', ');
+  if (does === 'move' && isFrozenClass(cold?.chunkClass)) affectedObjects.delete('chunks');
+  if (affectedObjects.size === 0) return [];
+  const affectedText = [...affectedObjects].join(', ');
   // In the access tiers of INTELLIGENT_TIERING, each read restarts the period.
-  const unread = storageClass?.endsWith('_ACCESS') === true ? ' without being read' : '';
-  const when = afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${unread}`;
-  const named = `The lifecycle rule ${JSON.stringify(id)} of the bucket`;
+  const unreadSuffix = storageClass?.endsWith('_ACCESS') === true ? ' without being read' : '';
+  const when = afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${unreadSuffix}`;
+  const ruleName = `The lifecycle rule ${JSON.stringify(id)} of the bucket`;
   if (does === 'delete') {
-    const message = `${named} deletes ${what} ${when}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
+    const message = `${ruleName} deletes ${affectedText} ${when}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
     return [{ rule: id, does, afterDays, message, isFatal: true }];
   }
   if (rule.mayFreeze === true) {
-    const message = `${named} moves ${what} to ${storageClass!} ${when}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
+    const message = `${ruleName} moves ${affectedText} to ${storageClass!} ${when}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
     return [{ rule: id, does: 'freeze', afterDays, message, isFatal: false }];
   }
-  const onlyChunks = reached.size === 1 && reached.has('chunks');
+  const onlyChunks = affectedObjects.size === 1 && affectedObjects.has('chunks');
   const message = onlyChunks
-    ? `${named} moves chunks to ${storageClass!} ${when}. Restoring any snapshot, even the newest, then requires a thaw first.`
-    : `${named} moves ${what} to ${storageClass!} ${when}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
+    ? `${ruleName} moves chunks to ${storageClass!} ${when}. Restoring any snapshot, even the newest, then requires a thaw first.`
+    : `${ruleName} moves ${affectedText} to ${storageClass!} ${when}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
   return [{ rule: id, does: 'freeze', afterDays, message, isFatal: !onlyChunks || afterDays < EARLY_DAYS }];
 }
 

@@ -12,8 +12,8 @@ it('an endless chunk listing is reported as an error before it exhausts memory',
   try {
     const credential = path.join(test.folder, 'credential');
     await writeFile(credential, encodeCredential(issueWriterCredential(test.bundle)), { mode: 0o600 });
-    const said = await runWithMemoryLimit(512, PROGRAM, [test.folder, credential, 'endless']);
-    expect(said).toEqual(['store.too-many-objects']);
+    const output = await runWithMemoryLimit(512, PROGRAM, [test.folder, credential, 'endless']);
+    expect(output).toEqual(['store.too-many-objects']);
   } finally {
     await test.remove();
   }

@@ -343,8 +343,8 @@ describe('an object in the cache', () => {
       const names = [record(), tableName(cluster.id, need('table')), clusterConfigObjectName(cluster.id, 1)];
       const { cache, storage, cluster: own } = cached();
       for (const name of names) {
-        const sound = await test.storage.get(name);
-        await cache.put(name, with_ === 'junk' ? Buffer.from('junk') : flipBit(sound, 50));
+        const intactBytes = await test.storage.get(name);
+        await cache.put(name, with_ === 'junk' ? Buffer.from('junk') : flipBit(intactBytes, 50));
       }
       await readSnapshot(own, parts.summary.id);
       await readTable(own, need('table'));

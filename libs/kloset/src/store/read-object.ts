@@ -48,8 +48,8 @@ export async function readObject<T>(
     withMemoryBudget(store.storage.url, limit, () =>
       readWithinSizeLimit(store, name, { limit, most, signal }, verify),
     );
-  const read = await readUpTo(usual);
-  return read === EXCEEDS_LIMIT ? ((await readUpTo(most)) as T) : read;
+  const result = await readUpTo(usual);
+  return result === EXCEEDS_LIMIT ? ((await readUpTo(most)) as T) : result;
 }
 
 const EXCEEDS_LIMIT = Symbol('larger than was looked for');
@@ -62,8 +62,8 @@ async function readWithinSizeLimit<T>(
   verify: Verify<T>,
 ): Promise<T | typeof EXCEEDS_LIMIT> {
   const { limit, most, signal } = bounds;
-  const held = await readFromCache(store, name, limit, verify);
-  if (held !== undefined) return held.result;
+  const cachedValue = await readFromCache(store, name, limit, verify);
+  if (cachedValue !== undefined) return cachedValue.result;
   try {
     const bytes = await getObject(store, name, limit, signal);
     const result = await verify(bytes);
@@ -76,10 +76,10 @@ async function readWithinSizeLimit<T>(
     if (store.onRecovered === undefined || !isObjectError(error)) throw error;
     // An older version may be of any allowed size, so first reserve memory for the maximum.
     if (limit < most) return EXCEEDS_LIMIT;
-    const older = await findIntactVersion(store.storage, name, verify, { maxBytes: most, signal });
-    if (older === undefined) throw error;
-    if (!('result' in older)) throw addColdVersionHint(error, older);
-    const { version, modified, result } = older;
+    const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes: most, signal });
+    if (intactVersion === undefined) throw error;
+    if (!('result' in intactVersion)) throw addColdVersionHint(error, intactVersion);
+    const { version, modified, result } = intactVersion;
     store.onRecovered({
       name,
       was: error.code === 'object.missing' ? 'deleted' : 'overwritten',
@@ -93,12 +93,12 @@ async function readWithinSizeLimit<T>(
 /** Adds to an error that the object has an older version in cold storage. */
 function addColdVersionHint(
   error: KlosetStoreError | StorageError,
-  frozen: FrozenVersion,
+  frozenVersion: FrozenVersion,
 ): KlosetStoreError | StorageError {
   // If the current version is in cold storage too, it may well be intact.
   if (error.code === 'storage.frozen') return error;
-  const message = `${error.message.replace(/\.$/, '')}. ${describeColdVersion(frozen)}`;
-  const options = { advice: frozen.advice ?? error.advice, context: error.context, cause: error };
+  const message = `${error.message.replace(/\.$/, '')}. ${describeColdVersion(frozenVersion)}`;
+  const options = { advice: frozenVersion.advice ?? error.advice, context: error.context, cause: error };
   return error instanceof StorageError
     ? new StorageError(error.code, message, options)
     : new KlosetStoreError(error.code, message, options);
@@ -216,13 +216,13 @@ export async function findIntactVersion<T>(
 ): Promise<IntactVersion<T> | FrozenVersion | undefined> {
   const { versions } = storage;
   if (versions === undefined) return undefined;
-  const found = await catchPermanentError(() => versions.list(name, { signal }));
-  if (found instanceof StorageError) return undefined;
-  let frozen: FrozenVersion | undefined;
-  for (const { version, modified } of selectVersionsToTry(found, maxBytes)) {
+  const listedVersions = await catchPermanentError(() => versions.list(name, { signal }));
+  if (listedVersions instanceof StorageError) return undefined;
+  let frozenVersion: FrozenVersion | undefined;
+  for (const { version, modified } of selectVersionsToTry(listedVersions, maxBytes)) {
     const bytes = await catchPermanentError(() => versions.get(name, version, { maxBytes, signal }));
     if (bytes instanceof StorageError) {
-      if (bytes.code === 'storage.frozen') frozen ??= { version, modified, advice: bytes.advice };
+      if (bytes.code === 'storage.frozen') frozenVersion ??= { version, modified, advice: bytes.advice };
       continue;
     }
     try {
@@ -231,7 +231,7 @@ export async function findIntactVersion<T>(
       if (!(error instanceof KlosetStoreError)) throw error;
     }
   }
-  return frozen;
+  return frozenVersion;
 }
 
 export function describeColdVersion({ version, modified }: FrozenVersion): string {
@@ -240,11 +240,11 @@ export function describeColdVersion({ version, modified }: FrozenVersion): strin
 
 /** Returns the oldest versions first and then the newest, without the current one. */
 function selectVersionsToTry(newestFirst: readonly ObjectVersion[], maxBytes: number): ObjectVersion[] {
-  const older = newestFirst.filter(({ isCurrent, size }) => !isCurrent && size <= maxBytes);
-  const oldest = older.slice(-TRIED_FROM_EACH_END).reverse();
+  const olderVersions = newestFirst.filter(({ isCurrent, size }) => !isCurrent && size <= maxBytes);
+  const oldest = olderVersions.slice(-TRIED_FROM_EACH_END).reverse();
   return [
     ...oldest,
-    ...older.slice(0, Math.max(0, older.length - oldest.length)).slice(0, TRIED_FROM_EACH_END),
+    ...olderVersions.slice(0, Math.max(0, olderVersions.length - oldest.length)).slice(0, TRIED_FROM_EACH_END),
   ];
 }
 
@@ -314,11 +314,11 @@ export async function* listWithinMemoryLimit(
 /** @throws `store.too-many-objects` if this many names would not fit into the heap */
 export function requireMemoryForNames(names: number, url: string): void {
   if (names % 1000 !== 0) return;
-  const most = Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_NAME);
-  if (names <= most) return;
+  const maxNames = Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_NAME);
+  if (names <= maxNames) return;
   throw new KlosetStoreError(
     'store.too-many-objects',
-    `the store ${url} lists more than the ${most} names that this process has memory for`,
+    `the store ${url} lists more than the ${maxNames} names that this process has memory for`,
     {
       advice:
         'Find out what is creating so many objects. If they are legitimate, give the process more memory: NODE_OPTIONS=--max-old-space-size=8192 allows 8 GiB.',

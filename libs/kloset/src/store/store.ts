@@ -13,7 +13,7 @@ export interface Store {
    * If set, an overwritten or deleted object is read from an older version, and this is called for each.
    * Backups must not set it, because a snapshot has to be readable without older versions.
    */
-  readonly onRecovered?: ((found: RecoveredObject) => void) | undefined;
+  readonly onRecovered?: ((recoveredObject: RecoveredObject) => void) | undefined;
   /** Overrides the deletion protocol's timings. Only tests set it. */
   readonly pace?: DeletionTimings | undefined;
   /**
