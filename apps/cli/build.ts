@@ -58,7 +58,10 @@ export const httpWithoutFetch: Plugin = {
 };
 
 /** @param extraEntryPoints extra entry points by name, which share chunks with the program */
-export async function bundleProgram(folder: string, extraEntryPoints: Record<string, string> = {}): Promise<void> {
+export async function bundleProgram(
+  folder: string,
+  extraEntryPoints: Record<string, string> = {},
+): Promise<void> {
   await removePreviousBuild(folder);
   const program = await runEsbuild({ 'etcd-kloset': 'apps/cli/src/main.ts', ...extraEntryPoints }, folder);
   // `worker-url.ts` in libs/snapshot-io finds the thread script by this name. As a separate bundle, it starts

@@ -133,7 +133,10 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
   it('are reported as verified only if the store confirms it, regardless of Redis', async () => {
     await untilScanned(api, 'main');
     const time = new Date();
-    const [verifiedSnapshot, unverifiedSnapshot] = await putRecords(store, 'i', [{ time }, { time, proof: 'unproven' }]);
+    const [verifiedSnapshot, unverifiedSnapshot] = await putRecords(store, 'i', [
+      { time },
+      { time, proof: 'unproven' },
+    ]);
     for (const [snapshot, proof] of [
       [verifiedSnapshot!, 'proven'],
       [unverifiedSnapshot!, 'unproven'],

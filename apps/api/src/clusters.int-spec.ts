@@ -298,8 +298,14 @@ await describeWith(requireRedis(), 'clusters over the API', (program) => {
   it('are saved with warnings if the schedule cannot meet the RPO, or a file is missing', async () => {
     const params = { cluster: 'doubtful' };
     const validDefinition = { ...definition, schedule: { cron: '0 * * * 1-5' }, objectiveSeconds: 50 * 3600 };
-    expect((await call(api, 'putCluster', 201, { params, body: validDefinition })).body).not.toHaveProperty('warnings');
-    const body = { ...validDefinition, objectiveSeconds: 7200, auth: { user: 'root', passwordFile: 'absent' } };
+    expect((await call(api, 'putCluster', 201, { params, body: validDefinition })).body).not.toHaveProperty(
+      'warnings',
+    );
+    const body = {
+      ...validDefinition,
+      objectiveSeconds: 7200,
+      auth: { user: 'root', passwordFile: 'absent' },
+    };
     expect((await call(api, 'putCluster', 200, { params, body })).body.warnings).toEqual([
       expect.stringContaining('up to 2d 01h between backups'),
       expect.stringMatching(/absent, which cannot be read/),

@@ -93,7 +93,9 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     expect(ended.code).toBe(0);
     const stderr = ended.stderr;
     expect(stderr).toMatch(/provider aescbc, key key1/);
-    expect(stderr).toMatch(/goes up by 1,000,000,000 and all earlier revisions are marked compacted, so that/);
+    expect(stderr).toMatch(
+      /goes up by 1,000,000,000 and all earlier revisions are marked compacted, so that/,
+    );
     expect(stderr.indexOf('goes up by')).toBeLessThan(stderr.indexOf('is creating the data directory'));
     expect(ended.stdout).toMatch(/Next:[\s\S]*Start etcd[\s\S]*EncryptionConfiguration/);
   });

@@ -37,14 +37,25 @@ beforeEach(() => {
       utimesSync(path.join(clusters, cluster, 'snapshots', id), time, time);
     }
   }
-  maintenanceOptions = ['--store', path.join(folder, 'store'), '--keeper-key-file', path.join(folder, 'keeper.key')];
+  maintenanceOptions = [
+    '--store',
+    path.join(folder, 'store'),
+    '--keeper-key-file',
+    path.join(folder, 'keeper.key'),
+  ];
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const listed = async (...more: readonly string[]): Promise<string[]> =>
-  (await program.json<{ snapshot: string }[]>(['snapshots', '--cluster', 'prod', ...maintenanceOptions, ...more])).map(
-    ({ snapshot }) => snapshot,
-  );
+  (
+    await program.json<{ snapshot: string }[]>([
+      'snapshots',
+      '--cluster',
+      'prod',
+      ...maintenanceOptions,
+      ...more,
+    ])
+  ).map(({ snapshot }) => snapshot);
 
 describe('retention in a store from an earlier release', () => {
   it('previews the rules, forgets, undoes, and prunes', async () => {
@@ -55,7 +66,14 @@ describe('retention in a store from an earlier release', () => {
     expect(shown.stdout).toContain('would keep 3 snapshots and forget 2; nothing was changed');
     expect(await listed()).toEqual([first, second, newest]);
 
-    const done = await program.json<Planned>(['forget', '--keep-last', '1', '--cluster', 'prod', ...maintenanceOptions]);
+    const done = await program.json<Planned>([
+      'forget',
+      '--keep-last',
+      '1',
+      '--cluster',
+      'prod',
+      ...maintenanceOptions,
+    ]);
     expect(done.clusters[0]!.forgotten).toEqual([first, second]);
     expect(await listed()).toEqual([newest]);
     expect(await listed('--forgotten')).toEqual([first, second]);

@@ -15,7 +15,11 @@ import { flagName, type Option } from './options/option.ts';
 import { PROGRAM, version } from './version.ts';
 
 /** Runs the command that the parser has selected. */
-type Invoke = (definition: CommandDefinition, parsedCommand: Command, positional: readonly string[]) => Promise<void>;
+type Invoke = (
+  definition: CommandDefinition,
+  parsedCommand: Command,
+  positional: readonly string[],
+) => Promise<void>;
 
 interface ProgramOutput {
   readonly writeOut: (text: string) => void;
@@ -116,7 +120,9 @@ function buildOptions(key: string, option: Option<unknown>): CommanderOption[] {
     if (kind === 'list')
       commanderOption.argParser((text: string, before?: readonly string[]) => [...(before ?? []), text]);
     const spellings =
-      kind === 'flag' ? [commanderOption, new CommanderOption(`--no-${flag.slice(2)}`).hideHelp()] : [commanderOption];
+      kind === 'flag'
+        ? [commanderOption, new CommanderOption(`--no-${flag.slice(2)}`).hideHelp()]
+        : [commanderOption];
     // Commander stores a value under `attributeName()`, so all spellings set the same option.
     return spellings.map((each) => Object.assign(each, { attributeName: () => key }));
   });

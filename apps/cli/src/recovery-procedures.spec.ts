@@ -79,7 +79,9 @@ describe('the commands that the API suggests', () => {
       const suggestedCommands = splitLines(ways[0]!.steps.map(({ command }) => command)).map(toManualForm);
       expect(onPage.length).toBeGreaterThan(1);
       // The page describes some steps in prose, such as stopping a service.
-      expect([...new Set(suggestedCommands.filter((line) => onPage.includes(line)))]).toEqual([...new Set(onPage)]);
+      expect([...new Set(suggestedCommands.filter((line) => onPage.includes(line)))]).toEqual([
+        ...new Set(onPage),
+      ]);
     },
   );
 });

@@ -45,7 +45,9 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     for (const file of ['identity.txt', 'keeper.key', 'writer.key']) chmodSync(at(file), 0o600);
     owner = ['--store', at('store'), '--identity-file', at('identity.txt')];
     maintenanceOptions = ['--store', at('store'), '--keeper-key-file', at('keeper.key')];
-    prod = (await program.json<(typeof prod)[]>(['snapshots', ...maintenanceOptions, '--cluster', 'prod']))[0]!;
+    prod = (
+      await program.json<(typeof prod)[]>(['snapshots', ...maintenanceOptions, '--cluster', 'prod'])
+    )[0]!;
   });
   afterEach(() => {
     rmSync(folder, { recursive: true, force: true });
@@ -142,25 +144,28 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   it.each([
     ['rows', SHARED_ROWS, /has permanently lost 26 of 54 rows/],
     ['other buckets', BUCKETS, /has permanently lost all buckets but `key`/],
-  ])('reports permanent losses, and etcd starts on the remaining data: %s', async (_, digest, expectedMessage) => {
-    lose('chunks', digest);
-    await program.json(['repair', ...owner, '--yes']);
-    const { sound, incomplete } = await program.json<CheckDocument>(['check', ...owner]);
-    expect([sound, incomplete.map(({ snapshot }) => snapshot).includes(SECOND)]).toEqual([true, true]);
-    expect((await program.run(['moments', ...owner, '--json'])).stdout).not.toContain(SECOND);
-    expect((await program.run(['moments', '/', ...owner, '--json'])).stdout).toContain(SECOND);
-    const words = ['restore', SECOND, ...owner, '--cluster', 'prod', '--output', at('left.db')];
-    expect(await program.run(words)).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(expectedMessage) as string,
-    });
-    const { file, warnings } = await program.json<Restored>([...words, '--allow-incomplete']);
-    expect(warnings[0]).toMatch(/are lost/);
-    const etcd = await RestoredEtcd.fromFile(tools, file);
-    try {
-      expect((await etcd.client.hashKV(68n)).hash).toBeGreaterThan(0);
-    } finally {
-      await etcd.stop();
-    }
-  });
+  ])(
+    'reports permanent losses, and etcd starts on the remaining data: %s',
+    async (_, digest, expectedMessage) => {
+      lose('chunks', digest);
+      await program.json(['repair', ...owner, '--yes']);
+      const { sound, incomplete } = await program.json<CheckDocument>(['check', ...owner]);
+      expect([sound, incomplete.map(({ snapshot }) => snapshot).includes(SECOND)]).toEqual([true, true]);
+      expect((await program.run(['moments', ...owner, '--json'])).stdout).not.toContain(SECOND);
+      expect((await program.run(['moments', '/', ...owner, '--json'])).stdout).toContain(SECOND);
+      const words = ['restore', SECOND, ...owner, '--cluster', 'prod', '--output', at('left.db')];
+      expect(await program.run(words)).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(expectedMessage) as string,
+      });
+      const { file, warnings } = await program.json<Restored>([...words, '--allow-incomplete']);
+      expect(warnings[0]).toMatch(/are lost/);
+      const etcd = await RestoredEtcd.fromFile(tools, file);
+      try {
+        expect((await etcd.client.hashKV(68n)).hash).toBeGreaterThan(0);
+      } finally {
+        await etcd.stop();
+      }
+    },
+  );
 });

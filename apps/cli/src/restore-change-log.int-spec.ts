@@ -190,7 +190,11 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   });
 
   it('are counted by `restore-points` under a prefix, including short-lived keys', async () => {
-    const [, changeLogRange, ...others] = await program.json<readonly object[]>(['moments', '/app/', ...owner()]);
+    const [, changeLogRange, ...others] = await program.json<readonly object[]>([
+      'moments',
+      '/app/',
+      ...owner(),
+    ]);
     const last = written.at(-1)!;
     const time = last.at.toISOString();
     const revisions = { from: written[0]!.revision, to: last.revision };

@@ -210,7 +210,9 @@ async function runStages(
   partialResult.summary = resolvedSnapshot.summary;
   const { revision = resolvedSnapshot.summary.revision } = options;
   const snapshot =
-    revision === resolvedSnapshot.summary.revision ? resolvedSnapshot : await deriveSnapshotAtRevision(resolvedSnapshot, revision, signal);
+    revision === resolvedSnapshot.summary.revision
+      ? resolvedSnapshot
+      : await deriveSnapshotAtRevision(resolvedSnapshot, revision, signal);
   const summary = summaryWithoutInapplicableProof(snapshot);
   partialResult.summary = summary;
   requireCompatibleEtcd(summary, tools);
@@ -253,7 +255,8 @@ async function runStages(
       await runTimedStage('probe', () =>
         runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), place, signal),
       );
-    if (partialResult.confirmedBy === undefined && probe === undefined) throw unverifiableOpaqueSnapshotError(id);
+    if (partialResult.confirmedBy === undefined && probe === undefined)
+      throw unverifiableOpaqueSnapshotError(id);
     partialResult.confirmedBy ??= 'probe';
   } finally {
     rows?.close();
@@ -310,7 +313,10 @@ function databaseBytes(snapshot: OpenedSnapshot): number {
     .reduce((sum, { plainBytes }) => sum + plainBytes, 0);
   return (
     snapshotBytes +
-    Math.min(changeLogBytes, findLaterCompactRevision(snapshot) === undefined ? Infinity : snapshotBytes + HISTORY_BYTES)
+    Math.min(
+      changeLogBytes,
+      findLaterCompactRevision(snapshot) === undefined ? Infinity : snapshotBytes + HISTORY_BYTES,
+    )
   );
 }
 

@@ -82,7 +82,9 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
     },
     async countKeys(revision) {
       const countAllRequest = { key: ZERO, range_end: ZERO, revision, count_only: true };
-      return Number((await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.kv.range(countAllRequest, options))).count);
+      return Number(
+        (await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.kv.range(countAllRequest, options))).count,
+      );
     },
     close: () => etcd.close(),
   };

@@ -63,7 +63,9 @@ async function findEtcd(
 ): Promise<DrillTools['etcd']> {
   const path = await findProgram(givenPath ?? 'etcd');
   if (path === undefined) {
-    throw noEtcdError(givenPath === undefined ? 'there is no etcd on PATH' : `there is no program ${givenPath}`);
+    throw noEtcdError(
+      givenPath === undefined ? 'there is no etcd on PATH' : `there is no program ${givenPath}`,
+    );
   }
   let versionOutput: string;
   try {

@@ -106,7 +106,8 @@ async function requireRecordedAnswersMatch(summary: Facts, rows: RestoredRows): 
     );
   }
   if (summary.proof !== 'proven') return;
-  const isVerified = summary.hashKV.some(({ source }) => source) && summary.hashKV.every(({ equal }) => equal);
+  const isVerified =
+    summary.hashKV.some(({ source }) => source) && summary.hashKV.every(({ equal }) => equal);
   if (!isVerified)
     throw inconsistentSnapshotError(
       summary,

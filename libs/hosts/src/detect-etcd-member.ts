@@ -44,7 +44,8 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
     if (problems.length > 0) throw problems[0]!;
     const etcdServersText = apiServer?.etcdServers.join(', ') ?? '';
-    if (etcdServersText !== '') warnings.push(`The API server on this host uses the etcd at ${etcdServersText}.`);
+    if (etcdServersText !== '')
+      warnings.push(`The API server on this host uses the etcd at ${etcdServersText}.`);
     return { member: undefined, looked: searchedPaths, missing: [], warnings };
   }
   // The manifest of the API server may have been moved away together with etcd's.
@@ -95,7 +96,9 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const folder =
     (await runAndCollectHostError(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
-  const etcdPods = [...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? [])];
+  const etcdPods = [
+    ...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? []),
+  ];
   const unused: EtcdStart[] = [];
   const searchedPaths = [folder];
 
@@ -133,7 +136,10 @@ async function hasMemberDataFolder(files: HostFiles, { settings, onHost }: EtcdS
  * Selects the member to use. It never guesses between several, because restoring the wrong one would lose its
  * data.
  */
-function chooseMemberStart(starts: readonly EtcdStart[], requestedName: string | undefined): EtcdStart | undefined {
+function chooseMemberStart(
+  starts: readonly EtcdStart[],
+  requestedName: string | undefined,
+): EtcdStart | undefined {
   const matchingStarts =
     requestedName === undefined
       ? starts

@@ -18,5 +18,10 @@ export function findEtcdContainer(pod: unknown): EtcdContainer | undefined {
     if (command !== undefined) return { name: container.name, settings: parseCommandSettings(command) };
   }
   const namedContainer = containers.find(({ name }) => name === 'etcd');
-  return namedContainer && { name: namedContainer.name, settings: parseCommandSettings({ ...namedContainer, args: namedContainer.words }) };
+  return (
+    namedContainer && {
+      name: namedContainer.name,
+      settings: parseCommandSettings({ ...namedContainer, args: namedContainer.words }),
+    }
+  );
 }

@@ -33,7 +33,8 @@ export async function findEtcdServices(files: HostFiles, problems: HostError[]):
       if (start !== undefined) services.push({ start, isEnabled: unit.isEnabled });
       for (const words of service.commands) {
         const foundCommand = findCommand(/^kube-apiserver$/, words, service.variables);
-        if (foundCommand !== undefined) apiServer = describeApiServer([...parseGoFlags(foundCommand.args)], (file) => file);
+        if (foundCommand !== undefined)
+          apiServer = describeApiServer([...parseGoFlags(foundCommand.args)], (file) => file);
       }
     });
   }

@@ -26,7 +26,9 @@ const OTHER_ROLES = ['grpc-proxy', 'gateway', '--version', '-version', '--help']
 /** Finds the command that starts an etcd member in these words, if there is one. */
 export function findEtcdCommand(words: readonly string[], variables: Variables): StartedCommand | undefined {
   const foundCommand = findCommand(ETCD, words, variables);
-  return foundCommand === undefined || OTHER_ROLES.includes(foundCommand.args[0] ?? '') ? undefined : foundCommand;
+  return foundCommand === undefined || OTHER_ROLES.includes(foundCommand.args[0] ?? '')
+    ? undefined
+    : foundCommand;
 }
 
 /** Finds the call of a program in these words, also inside a shell script or after a wrapper. */

@@ -51,9 +51,12 @@ export async function readServerSettings(
   const words = started?.args ?? [];
   const commandLineFlags = [...parseGoFlags(words.slice(words.indexOf('server') + 1))];
   const config =
-    variable('CONFIG_FILE') ?? findLastFlag(commandLineFlags, 'config', 'c') ?? `/etc/rancher/${kind}/config.yaml`;
+    variable('CONFIG_FILE') ??
+    findLastFlag(commandLineFlags, 'config', 'c') ??
+    `/etc/rancher/${kind}/config.yaml`;
   const allFlags = [...(await readConfigFlags(files, config, malformed)), ...commandLineFlags];
-  const folder = findLastFlag(allFlags, 'data-dir', 'd') ?? variable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
+  const folder =
+    findLastFlag(allFlags, 'data-dir', 'd') ?? variable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
   const apiServer = allFlags
     .filter(([name]) => name === 'kube-apiserver-arg')
     .map(([, value]) => value.replace(/^-*/, '--'));

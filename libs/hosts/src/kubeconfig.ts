@@ -29,7 +29,9 @@ export async function readKubeconfig(files: HostFiles, file: string): Promise<Ku
     const embedded = asString(getField(entry, `${field}-data`));
     if (embedded !== undefined) return Buffer.from(embedded, 'base64').toString();
     const referencedFile = asString(getField(entry, field));
-    return referencedFile && readHostText(files, path.posix.resolve(path.posix.dirname(file), referencedFile));
+    return (
+      referencedFile && readHostText(files, path.posix.resolve(path.posix.dirname(file), referencedFile))
+    );
   };
   const context = find('context', getField(config, 'current-context'));
   const [cluster, user] = ['cluster', 'user'].map((kind) => find(kind, getField(context, kind)));

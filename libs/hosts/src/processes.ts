@@ -34,7 +34,10 @@ export async function readProcessName({ folder }: HostProcess): Promise<string> 
  *
  * @returns a description of each process, for messages
  */
-export async function describeProcessesUsing(files: HostFiles, hostPaths: readonly string[]): Promise<string[]> {
+export async function describeProcessesUsing(
+  files: HostFiles,
+  hostPaths: readonly string[],
+): Promise<string[]> {
   const identities = new Set(await Promise.all(hostPaths.map(readFileIdentity)));
   identities.delete(undefined);
   if (identities.size === 0) return [];

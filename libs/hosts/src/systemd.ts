@@ -72,11 +72,14 @@ async function readDropIns(files: HostFiles, unit: string): Promise<string[]> {
       const dropInFolder = path.posix.join(folder, `${name}.d`);
       if (!(await existsOnHost(files, dropInFolder))) continue;
       for (const entry of await listHostFolder(files, dropInFolder)) {
-        if (entry.endsWith('.conf') && !dropInsByName.has(entry)) dropInsByName.set(entry, path.posix.join(dropInFolder, entry));
+        if (entry.endsWith('.conf') && !dropInsByName.has(entry))
+          dropInsByName.set(entry, path.posix.join(dropInFolder, entry));
       }
     }
   }
-  const texts = [...dropInsByName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, file]) => readHostText(files, file));
+  const texts = [...dropInsByName]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([, file]) => readHostText(files, file));
   return (await Promise.all(texts)).filter((text) => text !== undefined);
 }
 

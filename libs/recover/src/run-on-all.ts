@@ -10,8 +10,11 @@ export async function runOnAll<Item, Result>(
   work: (item: Item, index: number) => Promise<Result>,
 ): Promise<Result[]> {
   const outcomes = await Promise.allSettled(items.map(work));
-  const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
-  if (errors.length === 0) return outcomes.map((outcome) => (outcome as PromiseFulfilledResult<Result>).value);
+  const errors = outcomes.flatMap((outcome): unknown[] =>
+    outcome.status === 'rejected' ? [outcome.reason] : [],
+  );
+  if (errors.length === 0)
+    return outcomes.map((outcome) => (outcome as PromiseFulfilledResult<Result>).value);
   signal.throwIfAborted();
   for (const error of errors.slice(1))
     report.warn(isKlosetError(error) ? error.message : describeError(error));

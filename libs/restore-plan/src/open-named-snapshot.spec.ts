@@ -82,16 +82,16 @@ describe('the latest snapshot, for a restore', () => {
   });
 
   it('comes with a warning that names the newest verified snapshot if it is unverified', async () => {
-    const verifiedSnapshot = await record(1, {});
+    const proven = await record(1, {});
     await record(2, { proof: 'unproven' });
     const id = await record(31, { proof: 'unproven', proofReason: '1 of 3 voters confirmed it' });
     const outage = await open();
     expect(outage.id).toBe(id);
     expect(outage.warnings).toMatch(
-      new RegExp(`1 of 3 voters.*${verifiedSnapshot}.*30 revisions earlier.*Use ${id} after an outage.*${verifiedSnapshot}`),
+      new RegExp(`1 of 3 voters.*${proven}.*30 revisions earlier.*Use ${id} after an outage.*${proven}`),
     );
     await record(32, { proof: 'mismatch' });
-    expect((await open()).warnings).toContain(`Use ${verifiedSnapshot}, unless`);
+    expect((await open()).warnings).toContain(`Use ${proven}, unless`);
     expect((await open('look')).warnings).toBe('');
   });
 

@@ -75,7 +75,9 @@ export async function warnIfUnverified(
 ): Promise<void> {
   const { id, proof, revision, proofReason } = summary;
   if (proof === 'proven' || summary.source === 'file') return;
-  const verifiedSnapshot = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', { before: id });
+  const verifiedSnapshot = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', {
+    before: id,
+  });
   if (verifiedSnapshot === undefined) return;
   const revisionsAhead = revision - verifiedSnapshot.revision;
   const member = summary.etcd.member ?? 'one member';

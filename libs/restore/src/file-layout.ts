@@ -73,7 +73,8 @@ export async function planFileLayout(
     for (const status of [backedUp, writtenHash]) status.addBucket(name);
     if (isKeyBucket(name)) {
       const plannedTotals = await totalKeyRows(map.rowChunks, loadTable, planner);
-      const originalTotals = whole === undefined ? plannedTotals : await totalKeyRows(whole.map.rowChunks, loadTable);
+      const originalTotals =
+        whole === undefined ? plannedTotals : await totalKeyRows(whole.map.rowChunks, loadTable);
       total = originalTotals.count;
       backedUp.addRowByCrc(originalTotals.crc, originalTotals.bytes);
       writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);

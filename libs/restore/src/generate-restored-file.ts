@@ -110,7 +110,13 @@ async function planFileFromRows(
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
       : await selectRowsAndLeasesToRestore(snapshot, ownLeases, loadTable);
   const map = { ...snapshot.map, rowChunks };
-  const laidOut = await planFileLayout({ ...snapshot, map }, otherBuckets, leases?.rows, loadTable, bumpRevision);
+  const laidOut = await planFileLayout(
+    { ...snapshot, map },
+    otherBuckets,
+    leases?.rows,
+    loadTable,
+    bumpRevision,
+  );
   const { plan, buckets, statusHash, revision } = laidOut;
 
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
@@ -215,7 +221,11 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
         const row = block.index[i]!;
         const decoded = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
         const decodedRow = decoded[row];
-        if (decodedRow === undefined || decodedRow.number !== block.main[i] || decodedRow.number * BLOCK_SIZE !== position) {
+        if (
+          decodedRow === undefined ||
+          decodedRow.number !== block.main[i] ||
+          decodedRow.number * BLOCK_SIZE !== position
+        ) {
           throw rowMismatchError(map.rowChunks[chunk]!.digest, row);
         }
         const bytes = Buffer.from(decodedRow.bytes);
@@ -263,7 +273,8 @@ class DigestedParts {
   }
 
   /** Returns a buffer for the next part. */
-  readonly nextBuffer = (): Uint8Array => new Uint8Array(this.#freeBuffers.pop() ?? new ArrayBuffer(BATCH_BYTES));
+  readonly nextBuffer = (): Uint8Array =>
+    new Uint8Array(this.#freeBuffers.pop() ?? new ArrayBuffer(BATCH_BYTES));
 
   /** Adds the next part, which must be in a buffer from `nextBuffer`. */
   readonly add = (bytes: Uint8Array): void => {
@@ -283,7 +294,8 @@ class DigestedParts {
       const { buffer, byteOffset, length } = await this.#digesting.shift()!;
       yield Buffer.from(buffer, byteOffset, length);
       this.#buffersInUse.push(buffer);
-      if (this.#buffersInUse.length >= MAX_PARTS_IN_FLIGHT) this.#freeBuffers.push(this.#buffersInUse.shift()!);
+      if (this.#buffersInUse.length >= MAX_PARTS_IN_FLIGHT)
+        this.#freeBuffers.push(this.#buffersInUse.shift()!);
     }
   }
 

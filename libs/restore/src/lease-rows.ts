@@ -58,14 +58,17 @@ export class KeyLeases {
 
   /** @param onlyUsed leaves out the snapshot's leases that none of these keys used */
   buildLeaseRows(onlyUsed: boolean): LeaseRows {
-    const rows = this.#snapshotRows.filter(({ key }) => !onlyUsed || this.#usedLeases.has(decodeLeaseId(key)));
+    const rows = this.#snapshotRows.filter(
+      ({ key }) => !onlyUsed || this.#usedLeases.has(decodeLeaseId(key)),
+    );
     const missing = Map.groupBy(this.#missing.values(), ([lease]) => lease);
     const guessed: GuessedLease[] = [];
     for (const [lease, entries] of missing) {
       const keys = entries.map(([, key]) => key);
       const recordedTtl = this.#recordedTtls?.get(lease);
       const ttlSeconds =
-        recordedTtl ?? (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
+        recordedTtl ??
+        (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
       if (recordedTtl === undefined)
         guessed.push({ id: lease.toString(16).padStart(16, '0'), ttlSeconds, keys });
       rows.push(leaseRow(lease, ttlSeconds));

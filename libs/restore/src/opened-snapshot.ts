@@ -82,7 +82,8 @@ export async function requireUnambiguousName({
     );
   }
   // A nearly empty snapshot is never offered first.
-  const choices = 10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
+  const choices =
+    10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
   // An imported file or an unreadable snapshot does not say which etcd it is from.
   const message =
     otherSummary?.source === 'cluster'

@@ -51,7 +51,9 @@ const MAX_KEYS_NAMED = 5;
 
 /** Names the keys whose lease got a default TTL. Locks are named first, and Kubernetes events last. */
 export function leaseWarning(leases: readonly GuessedLease[]): string {
-  const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) => keys.map((key) => ({ id, ttlSeconds, key })));
+  const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) =>
+    keys.map((key) => ({ id, ttlSeconds, key })),
+  );
   const namedKeys = leasedKeys
     .sort((a, b) => Number(a.key.includes('/events/')) - Number(b.key.includes('/events/')))
     .slice(0, MAX_KEYS_NAMED)
@@ -59,7 +61,8 @@ export function leaseWarning(leases: readonly GuessedLease[]): string {
       ({ id, ttlSeconds, key }) =>
         `${JSON.stringify(Buffer.from(key, 'latin1').toString())} (lease ${id}, ${ttlSeconds} s)`,
     );
-  const remainderText = leasedKeys.length > namedKeys.length ? ` and ${leasedKeys.length - namedKeys.length} more` : '';
+  const remainderText =
+    leasedKeys.length > namedKeys.length ? ` and ${leasedKeys.length - namedKeys.length} more` : '';
   return (
     `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so these keys get a default TTL: ${namedKeys.join(', ')}${remainderText}. ` +
     'etcd deletes them after that time unless a client renews the lease. To release a lock earlier, run `etcdctl lease revoke ID`'

@@ -56,7 +56,8 @@ export async function streamSnapshot(
   const openRestorePoint = async (): Promise<OpenedSnapshot> => {
     const storedSnapshot = await unlessAborted(openSnapshot(store, ring, reference, cluster), signal);
     const baseSnapshot = { ...storedSnapshot, cluster: abortableCluster(storedSnapshot.cluster, signal) };
-    const restorePoint = revision === undefined ? baseSnapshot : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
+    const restorePoint =
+      revision === undefined ? baseSnapshot : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
     return partOf === undefined ? restorePoint : partOf(restorePoint);
   };
   return streamOpenedSnapshot(openRestorePoint, signal, options);

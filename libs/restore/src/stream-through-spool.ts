@@ -112,7 +112,9 @@ async function spoolToFile(folder: string, next: Next, onSpooled: () => void): P
 async function tryWrite(fd: number, part: Uint8Array, position: number): Promise<boolean> {
   try {
     for (let writtenBytes = 0; writtenBytes < part.length;) {
-      writtenBytes += (await writeFile(fd, part, writtenBytes, part.length - writtenBytes, position + writtenBytes)).bytesWritten;
+      writtenBytes += (
+        await writeFile(fd, part, writtenBytes, part.length - writtenBytes, position + writtenBytes)
+      ).bytesWritten;
     }
     return true;
   } catch {

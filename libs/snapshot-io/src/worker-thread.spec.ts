@@ -79,7 +79,14 @@ const opened = ({ digest, bytes }: MadeChunk): Promise<OpenedChunk> =>
     privateKeys: [[1, ring.dataPrivateKey(1)]],
   });
 const encryptPacked = (bytes: Uint8Array, changes: { key?: Uint8Array; aad?: Uint8Array } = {}) =>
-  encryptionThreads.encryptPackedChunk({ bytes: Uint8Array.from(bytes), key, aad, target, level: 3, ...changes });
+  encryptionThreads.encryptPackedChunk({
+    bytes: Uint8Array.from(bytes),
+    key,
+    aad,
+    target,
+    level: 3,
+    ...changes,
+  });
 
 /** Builds the packed form of a three-byte chunk. The arguments override individual fields. */
 function packed({

@@ -135,7 +135,9 @@ export class SessionsService {
   async #hasEnded(id: string): Promise<boolean> {
     if (this.#endedSessions.has(id)) return true;
     if (!this.#redisMonitor.isAvailable()) return false;
-    const endedCount = await this.#redis.client.exists(names.endedSession(this.#redis.prefix, id)).catch(() => 0);
+    const endedCount = await this.#redis.client
+      .exists(names.endedSession(this.#redis.prefix, id))
+      .catch(() => 0);
     return endedCount > 0;
   }
 }

@@ -37,7 +37,8 @@ export class IdempotencyService {
     const requestHash = hashJson(request);
     const claim = JSON.stringify({ request: requestHash });
     const isFirst = await orRedisError(client.set(name, claim, 'PX', CLAIM_MS, 'NX'));
-    if (isFirst !== 'OK') return readStoredResponse(await orRedisError(client.get(name)), requestHash) as Result;
+    if (isFirst !== 'OK')
+      return readStoredResponse(await orRedisError(client.get(name)), requestHash) as Result;
     try {
       const answer = await work();
       await orRedisError(client.set(name, JSON.stringify({ request: requestHash, answer }), 'PX', DAY_MS));

@@ -64,7 +64,9 @@ async function* iterateAllJobs(
   ];
   for (const part of parts) {
     for await (const batch of part) {
-      const views = await Promise.all(batch.map((foundJob) => describeJobIfMatching(redis, foundJob, filter)));
+      const views = await Promise.all(
+        batch.map((foundJob) => describeJobIfMatching(redis, foundJob, filter)),
+      );
       for (const [at, view] of views.entries()) {
         if (view !== undefined && isStateWanted(view.state)) yield [batch[at]!, view];
       }

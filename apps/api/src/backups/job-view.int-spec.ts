@@ -81,7 +81,12 @@ await describeWith(requireRedis(), 'a backup whose chunks are being processed', 
 
     const chunk = { backup, attempt, sequence: 0 };
     await staging.reserveAndPut(chunk, 'main', Buffer.from('plain'));
-    const encryptedChunk = await staging.replaceBySealed(chunk, Buffer.from('sealed'), 'd'.repeat(64), 'a mac');
+    const encryptedChunk = await staging.replaceBySealed(
+      chunk,
+      Buffer.from('sealed'),
+      'd'.repeat(64),
+      'a mac',
+    );
     await staging.stored(chunk, encryptedChunk);
     expect((await look())?.progress).toEqual({ ...progress, chunks: { cut: 2, stored: 1 }, storedBytes: 6 });
     await drainWorker(worker, 0);

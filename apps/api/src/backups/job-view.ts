@@ -173,7 +173,9 @@ export async function verifyResultsAgainstIndex(
   await Promise.all(Array.from(stores, (store) => indexRefresh.indexReportedSnapshots({ store })));
   return jobs.map((job) => {
     const storedProof = findContradictingProof(storeIndex, job);
-    return storedProof === undefined ? job : { ...job, result: { ...job.result!, ...toProofFields(job, storedProof) } };
+    return storedProof === undefined
+      ? job
+      : { ...job, result: { ...job.result!, ...toProofFields(job, storedProof) } };
   });
 }
 

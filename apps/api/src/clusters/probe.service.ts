@@ -85,7 +85,10 @@ async function prepareUnsavedConnection(
       { secretsFolder },
     ),
     request.credentials,
-    savedCluster && { definition: savedCluster, decrypt: async () => (await registry.readSecrets(savedCluster)).credentials },
+    savedCluster && {
+      definition: savedCluster,
+      decrypt: async () => (await registry.readSecrets(savedCluster)).credentials,
+    },
   );
   return () => resolveConnection({ ...definition, secretsFolder }, config.secrets.folder, { credentials });
 }

@@ -77,7 +77,9 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
 function describeRequiredRole({ role, unlimited }: Route): string | undefined {
   if (role === 'public') return undefined;
   const roleRequirement = role === 'viewer' ? 'Any API key is sufficient.' : `Needs the role \`${role}\`.`;
-  return unlimited === true ? `${roleRequirement} Not for keys that are limited to some clusters.` : roleRequirement;
+  return unlimited === true
+    ? `${roleRequirement} Not for keys that are limited to some clusters.`
+    : roleRequirement;
 }
 
 function toResponses(route: Route): Record<string, ZodOpenApiResponseObject> {

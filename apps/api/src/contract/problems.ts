@@ -116,11 +116,15 @@ const LIBRARY_STATUSES = {
   'storage.unsupported': 503,
 } as const satisfies Partial<Record<LibraryErrorCode, number>> & Record<StoreOutageCode, 503>;
 
-export type ProblemStatus = (typeof API_STATUSES)[keyof typeof API_STATUSES] | (typeof LIBRARY_STATUSES)[keyof typeof LIBRARY_STATUSES];
+export type ProblemStatus =
+  (typeof API_STATUSES)[keyof typeof API_STATUSES] | (typeof LIBRARY_STATUSES)[keyof typeof LIBRARY_STATUSES];
 export type ProblemCode = keyof typeof API_STATUSES | keyof typeof LIBRARY_STATUSES;
 
 /** The HTTP status of every error code that a client can receive. */
-export const PROBLEMS: Readonly<Record<ProblemCode, ProblemStatus>> = { ...API_STATUSES, ...LIBRARY_STATUSES };
+export const PROBLEMS: Readonly<Record<ProblemCode, ProblemStatus>> = {
+  ...API_STATUSES,
+  ...LIBRARY_STATUSES,
+};
 
 /** The HTTP status for an error code, or 500 for an unexpected one. */
 export function httpStatusFor(code: string): ProblemStatus {

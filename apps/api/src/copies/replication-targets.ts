@@ -80,7 +80,10 @@ export function listMissingCopies(
   const targetContents = storeIndex.get(to)?.contents;
   return [...(storeIndex.get(from)?.contents ?? [])]
     .flatMap(([folder, indexedCluster]) => {
-      const without = new Set([...(targetContents?.get(folder)?.ids ?? []), ...unreadableIds(indexedCluster)]);
+      const without = new Set([
+        ...(targetContents?.get(folder)?.ids ?? []),
+        ...unreadableIds(indexedCluster),
+      ]);
       return indexedCluster.ids
         .filter((id) => !without.has(id))
         .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: timeOfId(id) }));

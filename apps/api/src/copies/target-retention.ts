@@ -47,7 +47,10 @@ export function createWorthCopyingCheck(
     }
     const retainedIds = chooseRetainedIds(indexedCluster, target, rules);
     const ofTargets = retainedIdsCache.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
-    retainedIdsCache.set(indexedCluster.ids, ofTargets.set(to, { inTarget: target?.ids, rules, kept: retainedIds }));
+    retainedIdsCache.set(
+      indexedCluster.ids,
+      ofTargets.set(to, { inTarget: target?.ids, rules, kept: retainedIds }),
+    );
     return retainedIds.has(snapshot);
   };
 }
@@ -65,7 +68,9 @@ function chooseRetainedIds(
     const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
     return { id, time, arrived: time, worth: rankCompleteSnapshot({ proof, insteadOf }) };
   });
-  const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter((id) => id !== undefined);
+  const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter(
+    (id) => id !== undefined,
+  );
   return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...alwaysKeptIds]);
 }
 

@@ -129,8 +129,10 @@ export function createEventFilter(
     if (type !== undefined && !type.includes(eventType)) return false;
     if (cluster !== undefined && clusterName !== cluster) return false;
     if (eventType === FOR_ADMINISTRATORS && !hasRole(principal, 'admin')) return false;
-    if (clusterName === undefined || principal.clusters === undefined) return principal.clusters === undefined;
-    if (CHANGES.includes(eventType) || !clusterAccess.knowsLabels(clusterName)) refreshClusterLabels(clusterName);
+    if (clusterName === undefined || principal.clusters === undefined)
+      return principal.clusters === undefined;
+    if (CHANGES.includes(eventType) || !clusterAccess.knowsLabels(clusterName))
+      refreshClusterLabels(clusterName);
     // Events that follow a change also wait for the new labels.
     const pendingLookup = learning.get(clusterName);
     return pendingLookup === undefined

@@ -45,10 +45,15 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
   const places = new Semaphore(maxSlots);
   const holders = new Set<AbortController>();
 
-  async function waitForSlot(createFullError: () => ApiError, disconnection: AbortSignal | undefined): Promise<Release> {
+  async function waitForSlot(
+    createFullError: () => ApiError,
+    disconnection: AbortSignal | undefined,
+  ): Promise<Release> {
     const timeout = new AbortController();
     const timer = setTimeout(() => timeout.abort(createFullError()), timeoutMs);
-    const acquiring = places.acquire({ signal: AbortSignal.any(disconnection ? [disconnection, timeout.signal] : [timeout.signal]) });
+    const acquiring = places.acquire({
+      signal: AbortSignal.any(disconnection ? [disconnection, timeout.signal] : [timeout.signal]),
+    });
     for (const holder of holders) holder.abort();
     try {
       return await acquiring;

@@ -68,7 +68,11 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
+    const resolvedQuery = await this.restorePoints.resolve(
+      caller,
+      { ...query, snapshot: params.snapshot },
+      response,
+    );
     const text = await this.manifests.read(caller, resolvedQuery);
     response.status(200).type('application/yaml').end(text);
   }
@@ -96,7 +100,11 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
+    const resolvedQuery = await this.restorePoints.resolve(
+      caller,
+      { ...query, snapshot: params.snapshot },
+      response,
+    );
     const text = await this.manifests.combine(caller, resolvedQuery, abortOnClose(response));
     response.status(200).type('application/yaml').end(text);
   }
@@ -107,7 +115,11 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
+    const resolvedQuery = await this.restorePoints.resolve(
+      caller,
+      { ...query, snapshot: params.snapshot },
+      response,
+    );
     await this.exports.sendArchive(caller, resolvedQuery, response);
   }
 

@@ -110,8 +110,11 @@ export async function readKeyPage<Item extends KeyItem>(
   if (list === undefined) {
     const afterKey = after === null ? undefined : Buffer.from(after, 'latin1');
     const isDeeper = afterKey !== undefined && depth > (prefix?.length ?? 0);
-    list = new ResumableList(begin({ prefix: isDeeper ? afterKey.subarray(0, depth) : prefix, after: afterKey }));
-    for (let keysToSkip = skipCount; keysToSkip > 0 && (await list.peek()) !== undefined; keysToSkip--) list.advance();
+    list = new ResumableList(
+      begin({ prefix: isDeeper ? afterKey.subarray(0, depth) : prefix, after: afterKey }),
+    );
+    for (let keysToSkip = skipCount; keysToSkip > 0 && (await list.peek()) !== undefined; keysToSkip--)
+      list.advance();
   }
   const items: Item[] = [];
   let bytes = 0;

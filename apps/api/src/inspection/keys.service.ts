@@ -114,7 +114,11 @@ export class KeysService {
     query: InputOf<typeof routes.readKeyValue>['query'],
     response: Response,
   ): Promise<object> {
-    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot: reference }, response);
+    const resolvedQuery = await this.restorePoints.resolve(
+      caller,
+      { ...query, snapshot: reference },
+      response,
+    );
     return this.reader.withAuditedValue(caller, resolvedQuery, (look, entry, value) => ({
       ...toSnapshotLocationFields(look),
       ...keyDocument(entry),
@@ -148,7 +152,12 @@ export class KeysService {
       if (events.length === 0)
         throw noSuchKeyError(formatKey(latin1(bytes)), `any snapshot of ${foundSnapshot.cluster}`);
       const items = events.slice(-MAX_HISTORY_ITEMS).reverse().map(toHistoryItem);
-      return { snapshot: foundSnapshot.id, cluster: foundSnapshot.cluster, store: foundSnapshot.store, items };
+      return {
+        snapshot: foundSnapshot.id,
+        cluster: foundSnapshot.cluster,
+        store: foundSnapshot.store,
+        items,
+      };
     } finally {
       free();
     }

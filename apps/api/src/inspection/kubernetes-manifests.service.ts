@@ -203,7 +203,9 @@ async function findEntries(
     let exists = false;
     for await (const block of view.entries({ prefix })) {
       // If a key exists, it is the first entry that has it as a prefix.
-      const matchingEntries = isFolder ? block : block.slice(0, 1).filter((entry) => entry.latin1 === latin1(prefix));
+      const matchingEntries = isFolder
+        ? block
+        : block.slice(0, 1).filter((entry) => entry.latin1 === latin1(prefix));
       for (const entry of matchingEntries) entries.set(entry.latin1, entry);
       chargeByteBudget(budget, matchingEntries);
       exists ||= matchingEntries.length > 0;
@@ -221,7 +223,9 @@ async function findDeletedEntries(
   budget: Budget,
 ): Promise<readonly KeyEntry[]> {
   const requestedKeys = new Set(keys.map((key) => latin1(Buffer.from(key))));
-  const entries = ((await view.deleted?.((key) => requestedKeys.has(key), true)) ?? []).map(({ entry }) => entry);
+  const entries = ((await view.deleted?.((key) => requestedKeys.has(key), true)) ?? []).map(
+    ({ entry }) => entry,
+  );
   for (const entry of entries) requestedKeys.delete(entry.latin1);
   const [missing] = requestedKeys;
   if (missing !== undefined) throw noSuchKeyError(`deleted key ${formatKey(missing)}`, view.title);
@@ -236,10 +240,15 @@ function describeOmissions(
   leftOut: RestoreManifestView['leftOut'],
   owned: ReadonlyMap<string, number>,
 ): string[] {
-  const describeReason = (leftOutReason: (typeof leftOut)[number]['reason'], explanation: string): string[] => {
+  const describeReason = (
+    leftOutReason: (typeof leftOut)[number]['reason'],
+    explanation: string,
+  ): string[] => {
     const keys = leftOut.filter(({ reason }) => reason === leftOutReason).map(({ key }) => key);
     const remainderText = keys.length > MAX_KEYS_NAMED ? ` and ${keys.length - MAX_KEYS_NAMED} more` : '';
-    return keys.length === 0 ? [] : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${remainderText}: ${explanation}.`];
+    return keys.length === 0
+      ? []
+      : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${remainderText}: ${explanation}.`];
   };
   return [
     ...describeReason('secret', 'may contain secrets. Use showSecrets=true to include them'),

@@ -68,9 +68,14 @@ export class SnapshotReaderService {
     try {
       const cachedView = await this.keyViews.open(foundSnapshot, revision);
       if (snapshot === LATEST) await requireUnambiguousName(cachedView.snapshot);
-      return await work({ found: foundSnapshot, held: cachedView, view: restrictView(caller, cachedView.view) });
+      return await work({
+        found: foundSnapshot,
+        held: cachedView,
+        view: restrictView(caller, cachedView.view),
+      });
     } catch (error) {
-      if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, foundSnapshot);
+      if (isStorageError(error) && error.code === 'storage.frozen')
+        await requireThawed(this.boot, foundSnapshot);
       throw error;
     }
   }
@@ -192,7 +197,8 @@ function findVersionAtRevision(
   if (version?.modRevision !== revision && revision !== viewed) requireRevisionInSnapshot(snapshot, revision);
   if (version !== undefined && !version.isDeleted) return version;
   const name = formatKey(versions[0]!.latin1);
-  const since = version === undefined ? 'was not there yet' : `was deleted at revision ${version.modRevision}`;
+  const since =
+    version === undefined ? 'was not there yet' : `was deleted at revision ${version.modRevision}`;
   throw noSuchKeyError(name, `snapshot ${snapshot.id} at revision ${revision}: it ${since}`);
 }
 

@@ -56,7 +56,8 @@ export class MaintenanceService {
       (query.revision ?? query.time) === undefined
         ? undefined
         : await this.restorePoints.resolveRestorable(caller, { ...query, cluster, store }, response);
-    const id = restorePoint === undefined ? folder : `${folder}-${restorePoint.snapshot}-${restorePoint.revision}`;
+    const id =
+      restorePoint === undefined ? folder : `${folder}-${restorePoint.snapshot}-${restorePoint.revision}`;
     const job = {
       version: 1,
       store,

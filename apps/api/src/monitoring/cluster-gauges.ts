@@ -14,7 +14,8 @@ type ReadValue = (cluster: ClusterEvidence, list: ProblemList) => number | boole
 export function observeClusters(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
   // The gauges of one scrape share an assessment.
   let runningAssessment: Promise<Assessment> | undefined;
-  const readAssessment = (): Promise<Assessment> => (runningAssessment ??= assess().finally(() => (runningAssessment = undefined)));
+  const readAssessment = (): Promise<Assessment> =>
+    (runningAssessment ??= assess().finally(() => (runningAssessment = undefined)));
   const sample = (readValue: ReadValue) => async () => {
     const { clusters, list } = await readAssessment();
     return clusters.flatMap((cluster) => {

@@ -21,7 +21,9 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     cluster = 'a',
     overrides: Partial<SnapshotView> = {},
   ): Promise<void> => {
-    const newest = new Map(times.map((time) => [idFor(time), { ...sampleView(time, cluster), ...overrides }]));
+    const newest = new Map(
+      times.map((time) => [idFor(time), { ...sampleView(time, cluster), ...overrides }]),
+    );
     const contents = new Map([['folder', { cluster, ids: [...newest.keys()], newest }]]);
     const now = { name: 'main', contents, error: undefined } as unknown as StoreState;
     const queues = { backups: new Map([['main', queue]]) } as unknown as Queues;

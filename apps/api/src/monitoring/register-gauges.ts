@@ -70,7 +70,10 @@ export function observeMetrics(
       // A cluster that falls back to an older definition is still backed up.
       const leftOut = registry
         .problems()
-        .filter(({ kind, cluster }) => kind === 'unreadable' && cluster !== undefined && !knownClusters.has(cluster));
+        .filter(
+          ({ kind, cluster }) =>
+            kind === 'unreadable' && cluster !== undefined && !knownClusters.has(cluster),
+        );
       return stores.names.map((name) => ({
         value: leftOut.filter(({ store }) => store === name).length,
         labels: { store: name },

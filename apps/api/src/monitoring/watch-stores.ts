@@ -78,7 +78,8 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
         const isTried = performance.now() - failedAt < HOUR_MS;
         if (isOurs && !isTried && isMeasurementDue(state)) sizes.wake();
         const configurations = state.measures?.configurations;
-        if (previousConfigurations !== undefined && previousConfigurations !== configurations) context.onConfigured();
+        if (previousConfigurations !== undefined && previousConfigurations !== configurations)
+          context.onConfigured();
         previousConfigurations = configurations;
       },
     );
@@ -125,7 +126,9 @@ export async function runScanRound(
   const wasUnavailable = storeIndex.get(name)!.error !== undefined;
   const now =
     first ??
-    (await (wasUnavailable ? storeIndex.scan(name, signal) : storeIndex.scanDueClusters(name, maxFolders, signal)));
+    (await (wasUnavailable
+      ? storeIndex.scan(name, signal)
+      : storeIndex.scanDueClusters(name, maxFolders, signal)));
   await coordinator.publish(now, forMs);
   // Another replica may be able to reach the store.
   if (now.error !== undefined) await coordinator.release(name);
@@ -200,7 +203,10 @@ export async function emitFoundSnapshots(
   const isFirstLook = !seenIdsByCluster.has(FIRST_SCAN);
   for (const [folder, indexedCluster] of now.contents) {
     const { cluster } = indexedCluster;
-    const newSnapshots = findNewSnapshots([...indexedCluster.newest.values()], seenIdsByCluster.get(cluster)?.split(' ') ?? []);
+    const newSnapshots = findNewSnapshots(
+      [...indexedCluster.newest.values()],
+      seenIdsByCluster.get(cluster)?.split(' ') ?? [],
+    );
     if (newSnapshots.length === 0) continue;
     // The new snapshot may belong to a backup job that has not finished yet.
     if (!isFirstLook && (await isUnfinished(await findCurrentBackup(redis, queue, now.name, cluster))))

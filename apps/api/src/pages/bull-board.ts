@@ -49,7 +49,9 @@ function listQueues(queues: Queues): BullMQAdapter[] {
     ...queues.webhooks.configured.map((queue) => new BullMQAdapter(queue)),
     ...[
       queues.thaws,
-      ...[queues.backups, queues.copies, queues.keeping, queues.drills].flatMap((queuesByStore) => [...queuesByStore.values()]),
+      ...[queues.backups, queues.copies, queues.keeping, queues.drills].flatMap((queuesByStore) => [
+        ...queuesByStore.values(),
+      ]),
       ...queues.chunks,
     ].map((queue) => new BullMQAdapter(queue, { readOnlyMode: true, allowRetries: false })),
   ];

@@ -199,9 +199,14 @@ export class ClusterEvidenceService {
       ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
     );
     const tokens = [...newTokens, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
-    const isWaiting = tokens.some((token) => token !== undefined && cachedAcknowledgements?.tokens.includes(token) !== true);
-    const isFresh = cachedAcknowledgements !== undefined && performance.now() - cachedAcknowledgements.readAt < ACKNOWLEDGEMENTS_MS;
-    if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined) return cachedAcknowledgements?.tokens;
+    const isWaiting = tokens.some(
+      (token) => token !== undefined && cachedAcknowledgements?.tokens.includes(token) !== true,
+    );
+    const isFresh =
+      cachedAcknowledgements !== undefined &&
+      performance.now() - cachedAcknowledgements.readAt < ACKNOWLEDGEMENTS_MS;
+    if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined)
+      return cachedAcknowledgements?.tokens;
     const pendingRead = this.#open(cluster)
       .then(readAcknowledgements)
       .catch(() => undefined);

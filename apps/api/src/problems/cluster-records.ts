@@ -39,7 +39,8 @@ export async function recordRegistration(
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
   const batch = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
-  for (const hash of [CONTINUOUS_SINCE, INHERITED, 'objectives']) batch.hdel(keys.schedule(prefix, hash), name);
+  for (const hash of [CONTINUOUS_SINCE, INHERITED, 'objectives'])
+    batch.hdel(keys.schedule(prefix, hash), name);
   if (inheritedSnapshot !== undefined) batch.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
   await unwrapReplies(batch.exec());
 }
@@ -59,7 +60,8 @@ export async function recordFirstSightings(
   const batch = client.pipeline();
   for (const { name, followSeconds } of clusters) {
     if (!seenClusters.has(name)) batch.hsetnx(firstSeenKey, name, +now);
-    if (followSeconds !== undefined && !continuousClusters.has(name)) batch.hsetnx(continuousSinceKey, name, +now);
+    if (followSeconds !== undefined && !continuousClusters.has(name))
+      batch.hsetnx(continuousSinceKey, name, +now);
     if (followSeconds === undefined && continuousClusters.has(name)) batch.hdel(continuousSinceKey, name);
   }
   await unwrapReplies(batch.exec());

@@ -150,7 +150,10 @@ export class InstallationEvidenceService {
           error === undefined ? [] : [{ name, error }],
         ),
         reported: items,
-        undecided: [...(hasReporter ? [] : REPORTED_CODES), ...(isLogLost ? (['channel.failing'] as const) : [])],
+        undecided: [
+          ...(hasReporter ? [] : REPORTED_CODES),
+          ...(isLogLost ? (['channel.failing'] as const) : []),
+        ],
       };
     });
     return { undecided: IN_REDIS, ...inRedis, configurationError: boot.live.rejection };

@@ -42,9 +42,14 @@ export async function adoptLegacyIncidents(
       if (incident !== undefined) unnotifiedIncidents.delete(incident);
       const data =
         incident?.data ?? (NEVER_RESOLVED.test(alert) ? undefined : describeEndedAlert(alert, list.time));
-      if (data !== undefined) notifiedIncidents.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
+      if (data !== undefined)
+        notifiedIncidents.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
     }
-    await state.save({ list, revision: revision + 1, channels: { ...states, [channel.name]: { told: notifiedIncidents } } });
+    await state.save({
+      list,
+      revision: revision + 1,
+      channels: { ...states, [channel.name]: { told: notifiedIncidents } },
+    });
     await orRedisError(client.del(key));
   }
   return true;

@@ -45,7 +45,12 @@ async function emitRpoEvent(
     if (takenAt === undefined) return reportedState;
     const id = `${store}/${name}/recovered/${takenAt}`;
     if (reportedState !== undefined)
-      await emitOnce(redis, 'cluster.recovered', { ...data, wasOverdue: reportedState === 'overdue' }, { id });
+      await emitOnce(
+        redis,
+        'cluster.recovered',
+        { ...data, wasOverdue: reportedState === 'overdue' },
+        { id },
+      );
     return undefined;
   }
   const phase = problem.code === 'backup.due' ? 'due' : 'overdue';

@@ -92,7 +92,8 @@ export class ProblemsController {
       ...item,
       subject: `${source}/${item.subject}`,
       // A limited key must not make the cluster of another team unhealthy.
-      cluster: caller.clusters === undefined || visibleClusters.has(item.cluster ?? '') ? item.cluster : undefined,
+      cluster:
+        caller.clusters === undefined || visibleClusters.has(item.cluster ?? '') ? item.cluster : undefined,
     }));
     await this.redisMonitor.runIfAvailable(() => saveReport(this.redis, `key ${source}`, items));
     return noContent();

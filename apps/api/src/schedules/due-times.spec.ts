@@ -95,28 +95,34 @@ describe('due times', () => {
     const watched = watchClock(timeZone, day);
     const [first, end] = [watched[0]!.time + DAY_MS / 4, watched.at(-1)!.time - DAY_MS / 4];
     fc.assert(
-      fc.property(field(59), field(23), fc.nat(end - first), fc.nat(DAY_MS / 4), (minute, hour, at, distance) => {
-        const schedule = { cron: `${minute.text} ${hour.text} * * *`, timeZone };
-        const comesOnce = minute.isNumbers && hour.isNumbers;
-        const due = dueByWatching(watched, minute.values, hour.values, comesOnce);
-        const from = first + at;
-        const next = due.filter((time) => time > from).slice(0, 5);
-        const known = next.filter((time) => time < end);
-        expect(nextDueTimes(schedule, new Date(from), known.length).map(Number)).toEqual(known);
-        const last = due.findLast((time) => time <= from);
-        if (last !== undefined) expect(Number(lastDueTime(schedule, new Date(from)))).toBe(last);
+      fc.property(
+        field(59),
+        field(23),
+        fc.nat(end - first),
+        fc.nat(DAY_MS / 4),
+        (minute, hour, at, distance) => {
+          const schedule = { cron: `${minute.text} ${hour.text} * * *`, timeZone };
+          const comesOnce = minute.isNumbers && hour.isNumbers;
+          const due = dueByWatching(watched, minute.values, hour.values, comesOnce);
+          const from = first + at;
+          const next = due.filter((time) => time > from).slice(0, 5);
+          const known = next.filter((time) => time < end);
+          expect(nextDueTimes(schedule, new Date(from), known.length).map(Number)).toEqual(known);
+          const last = due.findLast((time) => time <= from);
+          if (last !== undefined) expect(Number(lastDueTime(schedule, new Date(from)))).toBe(last);
 
-        // After an outage: one backup for all missed times, and one that is due now.
-        const since = due.filter((time) => time >= from - distance && time <= from);
-        const [late, now] = [since.filter((time) => from - time > 5 * MINUTE_MS), since.at(-1)];
-        const wanted = new Set([late.at(-1), now].filter((time) => time !== undefined));
-        const served = findDueTimes(
-          { ...schedule, jitterSeconds: 0, paused: false },
-          new Date(from - distance),
-          new Date(from),
-        );
-        expect(served.map(Number)).toEqual([...wanted]);
-      }),
+          // After an outage: one backup for all missed times, and one that is due now.
+          const since = due.filter((time) => time >= from - distance && time <= from);
+          const [late, now] = [since.filter((time) => from - time > 5 * MINUTE_MS), since.at(-1)];
+          const wanted = new Set([late.at(-1), now].filter((time) => time !== undefined));
+          const served = findDueTimes(
+            { ...schedule, jitterSeconds: 0, paused: false },
+            new Date(from - distance),
+            new Date(from),
+          );
+          expect(served.map(Number)).toEqual([...wanted]);
+        },
+      ),
       { numRuns: 10 },
     );
   });

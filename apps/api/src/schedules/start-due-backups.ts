@@ -38,7 +38,9 @@ export interface SchedulerContext {
  */
 export function findDueTimes(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
   const dueTime = lastDueTime(schedule, now);
-  const missedTime = isLate(dueTime, now) ? dueTime : lastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
+  const missedTime = isLate(dueTime, now)
+    ? dueTime
+    : lastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
   return (dueTime > missedTime ? [missedTime, dueTime] : [missedTime]).filter((time) => time >= since);
 }
 
@@ -69,7 +71,8 @@ export async function startDueBackups(
   const newestAt = newest === undefined ? undefined : new Date(newest.time);
   const times = scheduleFingerprint(schedule);
   let since = now;
-  if (scheduleState.times === times && scheduleState.since !== undefined) since = new Date(scheduleState.since);
+  if (scheduleState.times === times && scheduleState.since !== undefined)
+    since = new Date(scheduleState.since);
   else {
     // Without state in Redis, the cluster is new or Redis lost its data. The store's newest snapshot then
     // shows what was missed.
@@ -88,7 +91,10 @@ export async function startDueBackups(
       await startScheduledBackup(context, queue, { ...cluster, schedule }, time, now);
   }
   if (dueTimes.length === 0 || open.length > 0) return;
-  await saveScheduleState(redis, name, { times, since: new Date(dueTimes.at(-1)!.getTime() + 1).toISOString() });
+  await saveScheduleState(redis, name, {
+    times,
+    since: new Date(dueTimes.at(-1)!.getTime() + 1).toISOString(),
+  });
 }
 
 /**

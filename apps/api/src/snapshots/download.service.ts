@@ -62,7 +62,12 @@ export class DownloadService {
     try {
       await requireThawed(this.boot, foundSnapshot);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
-      await this.#sendFile(foundSnapshot, { ...resolvedQuery, prefix, place, gone: disconnection }, request, response);
+      await this.#sendFile(
+        foundSnapshot,
+        { ...resolvedQuery, prefix, place, gone: disconnection },
+        request,
+        response,
+      );
     } finally {
       place.free();
     }
@@ -106,7 +111,9 @@ export class DownloadService {
     let snapshotStream: Awaited<ReturnType<typeof streamSnapshot>>;
     try {
       const partOf =
-        prefix === undefined ? transform : (baseSnapshot: OpenedSnapshot) => narrowToPrefix(baseSnapshot, prefix, signal);
+        prefix === undefined
+          ? transform
+          : (baseSnapshot: OpenedSnapshot) => narrowToPrefix(baseSnapshot, prefix, signal);
       const options = { revision, bumpRevision, partOf };
       snapshotStream = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
     } catch (error) {

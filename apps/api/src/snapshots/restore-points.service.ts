@@ -66,7 +66,9 @@ export class RestorePointsService {
     query: RestorePointQuery,
     signal?: AbortSignal,
   ): Promise<RestorePoint & { readonly store: string }> {
-    return this.#lookUp(caller, query, (openedStore, request) => resolveRestorePoint(openedStore, request, signal));
+    return this.#lookUp(caller, query, (openedStore, request) =>
+      resolveRestorePoint(openedStore, request, signal),
+    );
   }
 
   /** Like {@link find}, for a restore: the result is the input of `planRestore`. */
@@ -103,7 +105,8 @@ export class RestorePointsService {
     try {
       return { ...(await resolve(openedStore, request)), store: foundSnapshot.store };
     } catch (error) {
-      if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, foundSnapshot);
+      if (isStorageError(error) && error.code === 'storage.frozen')
+        await requireThawed(this.boot, foundSnapshot);
       throw error;
     } finally {
       free();

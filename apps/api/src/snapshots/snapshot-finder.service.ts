@@ -63,13 +63,15 @@ export class SnapshotFinderService {
         ? await findUnscannedStores(this.storeIndex, (name) => store === undefined || name === store)
         : [];
     const foundSnapshot = indexedSnapshot ?? (await rescanAndFind(this.storeIndex, id, scope));
-    const isVisible = foundSnapshot !== undefined && this.clusterAccess.maySee(principal, foundSnapshot.cluster);
+    const isVisible =
+      foundSnapshot !== undefined && this.clusterAccess.maySee(principal, foundSnapshot.cluster);
     // If the cluster's own store was never scanned, the latest snapshot in another store may be an old copy.
     const blockingStore = isVisible
       ? await findUnscannedHomeStore(this.clusterAccess, id === LATEST ? cluster : undefined, unscannedStores)
       : unscannedStores[0];
     if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
-    const result = isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(foundSnapshot) : foundSnapshot;
+    const result =
+      isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(foundSnapshot) : foundSnapshot;
     if (isVisible && result !== undefined) return result;
     throw new KlosetStoreError(
       'snapshot.not-found',

@@ -60,7 +60,9 @@ export class SnapshotsService {
     });
     const page = await readPage(this.boot, snapshots, createRecordFilter(query), limit);
     const isNothing = page.items.length === 0 && page.next === undefined && cursor === undefined;
-    const blockingStore = isNothing ? unscannedStores[0] : await findUnscannedHomeStore(this.clusterAccess, cluster, unscannedStores);
+    const blockingStore = isNothing
+      ? unscannedStores[0]
+      : await findUnscannedHomeStore(this.clusterAccess, cluster, unscannedStores);
     if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
     const items = await Promise.all(page.items.map((view) => this.copies.addCopyStates(view)));
     if (unscannedStores.length === 0) return { ...page, items };
@@ -83,10 +85,18 @@ export class SnapshotsService {
   #selectClusters(principal: Principal, { cluster, store }: Query): IndexedCluster[] {
     const states = this.storeIndex.all().filter(({ name }) => store === undefined || name === store);
     const homes = new Map(this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]));
-    const listOriginalCopies = (name: string, folder: string, indexedCluster: ClusterSnapshots): ClusterSnapshots[] =>
+    const listOriginalCopies = (
+      name: string,
+      folder: string,
+      indexedCluster: ClusterSnapshots,
+    ): ClusterSnapshots[] =>
       states
         .filter((state) =>
-          holdsOriginal(this.boot.config, { store: state.name, other: name, home: homes.get(indexedCluster.cluster) }),
+          holdsOriginal(this.boot.config, {
+            store: state.name,
+            other: name,
+            home: homes.get(indexedCluster.cluster),
+          }),
         )
         .flatMap(({ contents }) => contents.get(folder) ?? []);
     return states
@@ -171,7 +181,9 @@ async function loadSnapshotView(
 ): Promise<SnapshotView | undefined> {
   const readView = async (): Promise<SnapshotView | undefined> =>
     readSnapshotView(await stores.open(store, 'read'), folder, id);
-  return held.newest.get(id) ?? (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)));
+  return (
+    held.newest.get(id) ?? (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)))
+  );
 }
 
 /** One cluster's part of a store. */
@@ -218,7 +230,8 @@ export function* mergeNewestFirst(
     if (front.key === '') return;
     const { part } = front;
     const id = part.held.ids[front.to]!;
-    if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true) yield { id, part };
+    if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
+      yield { id, part };
     advanceCursor(front);
   }
 }

@@ -44,7 +44,13 @@ export async function putRecords(
   const ring = thiefOf === undefined ? whole : { ...whole, clusterIdOf: () => folder };
   const ids = await Promise.all(
     snapshots.map(async ({ time, ...overrides }) => {
-      const summary = { ...SUMMARY, id: newTimestampedId(time), cluster, time: time.toISOString(), ...overrides };
+      const summary = {
+        ...SUMMARY,
+        id: newTimestampedId(time),
+        cluster,
+        time: time.toISOString(),
+        ...overrides,
+      };
       const map = { rowChunks: [], tables: [], bucketChunks: [] };
       await storage.put(snapshotName(folder, summary.id), encryptRecord(ring, folder, summary, map, []));
       return summary.id;

@@ -87,16 +87,24 @@ export class IndexRefreshService {
   async #indexReportedInStore(state: StoreState, requestedCluster: string | undefined): Promise<void> {
     const arrivals = await this.#redisMonitor.runIfAvailable(() => recentArrivals(this.#redis, state.name));
     const unindexedArrivals = arrivals.filter(
-      (arrival) => (requestedCluster === undefined || arrival.cluster === requestedCluster) && !isIndexed(state, arrival),
+      (arrival) =>
+        (requestedCluster === undefined || arrival.cluster === requestedCluster) &&
+        !isIndexed(state, arrival),
     );
     const ofClusters = Map.groupBy(unindexedArrivals, ({ cluster }) => cluster);
-    await Promise.all([...ofClusters.values()].map((clusterArrivals) => this.#indexArrivals(state.name, clusterArrivals)));
+    await Promise.all(
+      [...ofClusters.values()].map((clusterArrivals) => this.#indexArrivals(state.name, clusterArrivals)),
+    );
   }
 
   async #rescanIfStale({ name, contents }: StoreState, cluster: string): Promise<void> {
     const indexedCluster = findIndexedCluster(contents, cluster);
     const requestKey = `${name} ${cluster}`;
-    if (indexedCluster === undefined || performance.now() - indexedCluster.scanStartedAt < FRESH_MS || this.#askedFor.has(requestKey))
+    if (
+      indexedCluster === undefined ||
+      performance.now() - indexedCluster.scanStartedAt < FRESH_MS ||
+      this.#askedFor.has(requestKey)
+    )
       return;
     this.#askedFor.set(requestKey, true);
     await this.#storeIndex.scanCluster(name, cluster);

@@ -96,10 +96,15 @@ export async function measureStore(
 }
 
 /** Removes the missing objects for which `etcd-kloset repair` has written a replacement object. */
-async function dropReplacedObjects(store: OpenedStore['store'], neededObjects: Map<string, NeededObject>): Promise<void> {
+async function dropReplacedObjects(
+  store: OpenedStore['store'],
+  neededObjects: Map<string, NeededObject>,
+): Promise<void> {
   for (const folder of new Set([...neededObjects.values()].map(({ by }) => by.folder))) {
     const neededDigests = [...neededObjects.keys()].map((name) => ({ digest: parseObjectName(name).id }));
-    const replacements = await readUnverifiedReplacements({ store, id: folder }, undefined, { needs: neededDigests });
+    const replacements = await readUnverifiedReplacements({ store, id: folder }, undefined, {
+      needs: neededDigests,
+    });
     for (const digest of replacements.keys()) {
       neededObjects.delete(chunkName(folder, digest));
       neededObjects.delete(tableName(folder, digest));
@@ -134,7 +139,10 @@ async function listNeededObjects(
     try {
       const { needs } = await readPlainRecord(clusterById(store, ring, location.folder), location.id);
       for (const { kind, digest, size } of needs) {
-        neededObjects.set((kind === 'chunk' ? chunkName : tableName)(location.folder, digest), { size, by: location });
+        neededObjects.set((kind === 'chunk' ? chunkName : tableName)(location.folder, digest), {
+          size,
+          by: location,
+        });
       }
     } catch (error) {
       // The record was removed or is unreadable, which the next scan reports.

@@ -23,7 +23,10 @@ async function sampleView(overrides: Omit<MadeUpSnapshot, 'time'>) {
 
 describe('the list view of a snapshot', () => {
   it('has the fields of its record', async () => {
-    const overrides = { labels: { by: 'x' }, warnings: Array<string>(100).fill('a member is behind the others') };
+    const overrides = {
+      labels: { by: 'x' },
+      warnings: Array<string>(100).fill('a member is behind the others'),
+    };
     expect(await sampleView(overrides)).toMatchObject(overrides);
   });
 

@@ -92,7 +92,9 @@ export async function indexReportedSnapshot(
 ): Promise<boolean> {
   // Bypass the cache, which cannot show that the store has the record.
   const uncachedStore = { ...openedStore, store: { ...openedStore.store, cache: undefined } };
-  const view = SNAPSHOT_ID.test(snapshot) ? await readSnapshotView(uncachedStore, folder, snapshot) : undefined;
+  const view = SNAPSHOT_ID.test(snapshot)
+    ? await readSnapshotView(uncachedStore, folder, snapshot)
+    : undefined;
   for (;;) {
     const before = getCurrentScan();
     const [oldest] = before?.newest.keys() ?? [];
@@ -105,7 +107,9 @@ export async function indexReportedSnapshot(
         .slice(-NEWEST_INDEXED),
     );
     const latest = await resolveLatestView(openedStore, folder, { ids, newest });
-    const arrivalTimes = new Map([...before.arrived, [snapshot, at] as const].filter(([id]) => newest.has(id)));
+    const arrivalTimes = new Map(
+      [...before.arrived, [snapshot, at] as const].filter(([id]) => newest.has(id)),
+    );
     const lastProven = [before.lastProven, ...newest.values()].findLast((each) => each?.proof === 'proven');
     // Start over if the folder's state changed during the await.
     if (getCurrentScan() !== before) continue;

@@ -124,14 +124,20 @@ await describeWith(requireRedis(), 'the store index', (program) => {
   });
 
   it('finds the newest verified snapshot behind many unverified ones', async () => {
-    const unverifiedRecords = hourly(NEWEST_INDEXED, 2).map((each) => ({ ...each, proof: 'unproven' as const }));
+    const unverifiedRecords = hourly(NEWEST_INDEXED, 2).map((each) => ({
+      ...each,
+      proof: 'unproven' as const,
+    }));
     const [, verifiedSnapshot] = await putRecords(store, 'a', [...hourly(2), ...unverifiedRecords]);
     const { storeIndex } = start();
     await storeIndex.scan('main', NEVER);
     // Until the older records are read, the count is unknown.
     expect(known(storeIndex)).toMatchObject({ newestProven: undefined, snapshots: undefined });
     await storeIndex.measure('main', NEVER);
-    expect(known(storeIndex)).toMatchObject({ newestProven: { id: verifiedSnapshot }, snapshots: NEWEST_INDEXED + 2 });
+    expect(known(storeIndex)).toMatchObject({
+      newestProven: { id: verifiedSnapshot },
+      snapshots: NEWEST_INDEXED + 2,
+    });
   });
 
   it('tracks unreadable records, including old ones, until they become readable', async () => {

@@ -63,7 +63,11 @@ export class StoreIndexService {
       const scanStartedAt = this.#emptyFolders.get(name)?.get(folder);
       return contents.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt });
     };
-    return this.#scanFolders(name, (folders) => chooseFoldersToScan(folders, findLastScan, maxFolders), signal);
+    return this.#scanFolders(
+      name,
+      (folders) => chooseFoldersToScan(folders, findLastScan, maxFolders),
+      signal,
+    );
   }
 
   /** Rescans one cluster. It does nothing if the store has never been scanned. */
@@ -72,7 +76,13 @@ export class StoreIndexService {
     if (this.#states.get(name)?.scannedAt === undefined) return;
     const openedStore = await this.#boot.stores.open(name, 'read');
     const folder = openedStore.ring.clusterIdOf(cluster);
-    const scan = await scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], NEVER);
+    const scan = await scanFolder(
+      openedStore,
+      folder,
+      this.#states.get(name)!.contents.get(folder),
+      [],
+      NEVER,
+    );
     if (scan.ids.length === 0) return;
     this.#update(name, {
       contents: mergeScans(this.#states.get(name)!.contents, new Map([[folder, scan]])),
@@ -180,7 +190,9 @@ export class StoreIndexService {
     const foldersToScan = [...this.#findChangedFolders(name, ids), ...unreadable.map(([folder]) => folder)];
     await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
     const contents =
-      foldersToScan.length === 0 ? this.#states.get(name)!.contents : await this.#summarizeOlder(name, signal);
+      foldersToScan.length === 0
+        ? this.#states.get(name)!.contents
+        : await this.#summarizeOlder(name, signal);
     const knownIncomplete = this.#states.get(name)!.incomplete;
     this.#update(name, {
       measures: { ...measures, contents },
@@ -205,12 +217,20 @@ export class StoreIndexService {
     try {
       const openedStore = await this.#boot.stores.open(name, 'read');
       const startedAt = performance.now();
-      const { found, unfilled } = await scanStore(openedStore, this.#states.get(name)!.contents, choose, signal);
+      const { found, unfilled } = await scanStore(
+        openedStore,
+        this.#states.get(name)!.contents,
+        choose,
+        signal,
+      );
       const knownEmptyFolders = this.#emptyFolders.get(name);
       this.#emptyFolders.set(
         name,
         new Map(
-          unfilled.map(([folder, scanStartedAt]) => [folder, scanStartedAt ?? knownEmptyFolders?.get(folder) ?? startedAt]),
+          unfilled.map(([folder, scanStartedAt]) => [
+            folder,
+            scanStartedAt ?? knownEmptyFolders?.get(folder) ?? startedAt,
+          ]),
         ),
       );
       const contents = mergeScans(this.#states.get(name)!.contents, found, startedAt);
@@ -258,8 +278,9 @@ export class StoreIndexService {
       this.#states.get(name)!.contents,
       signal,
     );
-    return this.#update(name, { contents: withOlderSnapshots(this.#states.get(name)!.contents, olderSummaries) })
-      .contents;
+    return this.#update(name, {
+      contents: withOlderSnapshots(this.#states.get(name)!.contents, olderSummaries),
+    }).contents;
   }
 }
 
@@ -303,7 +324,9 @@ function listNewestVerified({ contents, incomplete }: StoreState): SnapshotLocat
 
 function groupIdsByFolder(places: readonly SnapshotLocation[]): Map<string, Set<string>> {
   const grouped = Map.groupBy(places, ({ folder }) => folder);
-  return new Map([...grouped].map(([folder, folderSnapshots]) => [folder, new Set(folderSnapshots.map(({ id }) => id))]));
+  return new Map(
+    [...grouped].map(([folder, folderSnapshots]) => [folder, new Set(folderSnapshots.map(({ id }) => id))]),
+  );
 }
 
 function listIncompleteSnapshots(incomplete: StoreState['incomplete']): SnapshotLocation[] {

@@ -151,7 +151,8 @@ export function mergeScans(
   );
   for (const [folder, newScan] of newScans) {
     const previousScan = now.get(folder);
-    if (previousScan === undefined || isLaterScan(newScan, previousScan)) now.set(folder, { ...newScan, older: previousScan?.older });
+    if (previousScan === undefined || isLaterScan(newScan, previousScan))
+      now.set(folder, { ...newScan, older: previousScan?.older });
   }
   return now;
 }
@@ -166,7 +167,10 @@ export function withOlderSnapshots(
   olderSummaries: ReadonlyMap<string, OlderSnapshots>,
 ): StoreContents {
   return new Map(
-    [...contents].map(([folder, indexedCluster]) => [folder, { ...indexedCluster, older: olderSummaries.get(folder) ?? NONE_OLDER }]),
+    [...contents].map(([folder, indexedCluster]) => [
+      folder,
+      { ...indexedCluster, older: olderSummaries.get(folder) ?? NONE_OLDER },
+    ]),
   );
 }
 
@@ -211,10 +215,12 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
   const excluded = new Set([...incomplete, ...(findings?.forgotten ?? [])]);
   const newestProven = findNewestVerified(indexedCluster, excluded);
   // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
-  const isOverruled = findings !== undefined && indexedCluster.latest !== undefined && excluded.has(indexedCluster.latest.id);
+  const isOverruled =
+    findings !== undefined && indexedCluster.latest !== undefined && excluded.has(indexedCluster.latest.id);
   const newest = isOverruled ? indexedCluster.newest.get(findings.latest ?? '') : indexedCluster.latest;
   const restorable = findNewestImport(indexedCluster, excluded, newestProven) ?? newestProven;
-  const isKnown = restorable !== undefined || indexedCluster.older !== undefined || olderIds(indexedCluster).length === 0;
+  const isKnown =
+    restorable !== undefined || indexedCluster.older !== undefined || olderIds(indexedCluster).length === 0;
   return {
     newest,
     incomplete: incomplete.filter(

@@ -42,7 +42,13 @@ export async function summarizeOlderSnapshots(
   for (const [folder, indexedCluster] of contents) {
     if (olderIds(indexedCluster).length === 0) continue;
     const cachedJson = await orRedisError(redis.client.hget(key, folder));
-    const summary = await extendSummary(openedStore, folder, indexedCluster, parseCachedSummary(cachedJson), signal);
+    const summary = await extendSummary(
+      openedStore,
+      folder,
+      indexedCluster,
+      parseCachedSummary(cachedJson),
+      signal,
+    );
     const text = JSON.stringify(summary);
     // Save each folder at once, so that a shutdown does not lose the progress.
     if (text !== cachedJson) await orRedisError(redis.client.hset(key, folder, text));
@@ -78,7 +84,9 @@ async function extendSummary(
   });
   const last = uncoveredIds.at(-1);
   const coverage =
-    last === undefined ? { last: from.last, digest: from.digest } : { last, digest: digestCoveredIds(allOlderIds) };
+    last === undefined
+      ? { last: from.last, digest: from.digest }
+      : { last, digest: digestCoveredIds(allOlderIds) };
   return { ...coverage, streamed, unreadable: unreadable.sort(), ...(newestProven && { newestProven }) };
 }
 

@@ -61,7 +61,9 @@ export class StoresService {
   /** Describes a store, counting only the clusters that the caller may see. */
   #describeFromIndex(principal: Principal, state: StoreState): StoreView {
     const { name, id, contents, checkedAt, error, scannedAt } = state;
-    const visibleClusters = [...contents].filter(([, { cluster }]) => this.clusterAccess.maySee(principal, cluster));
+    const visibleClusters = [...contents].filter(([, { cluster }]) =>
+      this.clusterAccess.maySee(principal, cluster),
+    );
     const isAll = principal.clusters === undefined;
     const { retention, retentionFor } = this.boot.stores.config(name);
     return {
@@ -83,7 +85,9 @@ export class StoresService {
       lock: state.lock && { ...state.lock },
       clusters: visibleClusters.length,
       snapshots: visibleClusters.reduce((sum, [, indexedCluster]) => sum + countReadable(indexedCluster), 0),
-      unreadable: isAll ? visibleClusters.reduce((sum, [, indexedCluster]) => sum + unreadableIds(indexedCluster).length, 0) : 0,
+      unreadable: isAll
+        ? visibleClusters.reduce((sum, [, indexedCluster]) => sum + unreadableIds(indexedCluster).length, 0)
+        : 0,
       sizes: sumSizes(state, isAll ? undefined : new Set(visibleClusters.map(([folder]) => folder))),
       ...(isAll
         ? {

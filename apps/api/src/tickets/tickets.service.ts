@@ -48,7 +48,9 @@ export class TicketsService {
     const foundSnapshot = await this.access.find(caller, reference, scope);
     if (reference === LATEST) {
       const openedStore = await this.#stores.open(foundSnapshot.store, 'read');
-      await requireUnambiguousName(await openSnapshot(openedStore.store, openedStore.ring, foundSnapshot.id, foundSnapshot.cluster));
+      await requireUnambiguousName(
+        await openSnapshot(openedStore.store, openedStore.ring, foundSnapshot.id, foundSnapshot.cluster),
+      );
     }
     const { cluster, store, id: snapshot } = foundSnapshot;
     const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };

@@ -32,7 +32,9 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
       `The API key (it is not shown again):\n\n  ${token}\n`,
       'Add this entry to etcd-kloset.yaml:\n',
       ...formatConfigEntry(name, role, hash, labels),
-      ...Object.entries(optionalSettings).map(([setting, settingValue]) => `      ${setting}: ${JSON.stringify(settingValue)}`),
+      ...Object.entries(optionalSettings).map(
+        ([setting, settingValue]) => `      ${setting}: ${JSON.stringify(settingValue)}`,
+      ),
     ].join('\n'),
   );
   return Promise.resolve(0);

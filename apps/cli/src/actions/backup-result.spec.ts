@@ -35,7 +35,10 @@ function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
     attachments: [],
     ...fields,
   } as unknown as SnapshotSummary;
-  return { exitCode: reportBackupResult(summary, report, createStageTimer(), { isProofRequired }), ...messages };
+  return {
+    exitCode: reportBackupResult(summary, report, createStageTimer(), { isProofRequired }),
+    ...messages,
+  };
 }
 
 describe('the result of a backup', () => {

@@ -77,7 +77,8 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         locks: await trying,
         server: serverCapabilitiesDocument(storage),
         withKey: ring !== undefined,
-        names: checkResult.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
+        names:
+          checkResult.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
       };
     },
   );
@@ -94,11 +95,13 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     verification: status,
     verifiedUpTo,
   }));
-  report.answer({ readData, ...checkDocument(result, names), sound: isIntact, changeLog, locks, next, server }, () =>
-    [
-      formatCheckResult(result, names, { readData, withKey, locks, next, server }),
-      ...verified.map(describeChangeLogResult),
-    ].join('\n'),
+  report.answer(
+    { readData, ...checkDocument(result, names), sound: isIntact, changeLog, locks, next, server },
+    () =>
+      [
+        formatCheckResult(result, names, { readData, withKey, locks, next, server }),
+        ...verified.map(describeChangeLogResult),
+      ].join('\n'),
   );
   if (result.sound) return isIntact ? 0 : 1;
   if (!report.json) {
@@ -125,7 +128,9 @@ function requireCompatibleOptions({ options }: CheckInvocation): void {
     ['last', 'readAllWithin'],
     ['last', 'readData'],
   ] as const;
-  const conflictingPair = exclusive.find(([first, second]) => isGiven[first] === true && isGiven[second] === true);
+  const conflictingPair = exclusive.find(
+    ([first, second]) => isGiven[first] === true && isGiven[second] === true,
+  );
   if (conflictingPair === undefined) return;
   const [first, second] = conflictingPair.map(flagName);
   throw new UsageError(`${first} and ${second} exclude each other.`, 'Give one of them.');

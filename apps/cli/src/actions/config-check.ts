@@ -62,7 +62,9 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
         plural(api.keys.length, 'API key'),
         plural(webhooks.length, 'webhook'),
       ];
-      return [`${file} is valid: ${counts.join(', ')}`, ...dependencyResults.map(formatConnection)].join('\n');
+      return [`${file} is valid: ${counts.join(', ')}`, ...dependencyResults.map(formatConnection)].join(
+        '\n',
+      );
     },
   );
   return failed.length === 0 ? 0 : 1;

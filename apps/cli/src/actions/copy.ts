@@ -37,7 +37,8 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
       names: ring === undefined ? new Map<string, string>() : await readClusterNames(source, ring),
       toAddress: options.to,
       dryRun,
-      makeReadable: (neededChunks) => thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
+      makeReadable: (neededChunks) =>
+        thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
       report,
       signal,
     };
@@ -61,7 +62,11 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
   return failed.length + (outcome.followedIgnored ?? 0) === 0 ? 0 : 1;
 };
 
-function buildThawRequest(from: Store, neededChunks: readonly ClusterChunks[], signal: AbortSignal): ThawRequest {
+function buildThawRequest(
+  from: Store,
+  neededChunks: readonly ClusterChunks[],
+  signal: AbortSignal,
+): ThawRequest {
   const { storage } = from;
   return {
     storage,

@@ -57,7 +57,9 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
       before.snapshot !== undefined && before.snapshot.cluster.id === after.snapshot?.cluster.id;
     const listAfterSideChunks = async (): Promise<WantedChunks> => {
       const changedEntries = await listChangedEntries();
-      return listChunksForEntries(isOneCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after);
+      return listChunksForEntries(
+        isOneCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after,
+      );
     };
     return before.reading(
       async () => listChunksForEntries((await listChangedEntries()).before),
@@ -93,7 +95,8 @@ async function printDifferences(
       const isFirst = tally.count === 0;
       tally.add(change);
       if (isSummary) continue;
-      if (report.json) outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(changeDocument(change, showSecrets))}`);
+      if (report.json)
+        outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(changeDocument(change, showSecrets))}`);
       else
         outputBuffer.add(
           `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise, showSecrets })].join('\n')}\n`,
@@ -216,7 +219,8 @@ function mergeNamespaceRows(groups: readonly Group[]): readonly Group[] {
   const byKind = Map.groupBy(groups, ({ kind }) => kind);
   return [...byKind].flatMap(([kind, kindRows]) => {
     if (kindRows.length <= MAX_NAMESPACE_ROWS) return kindRows;
-    const sum = (changeKind: Change['change']): number => kindRows.reduce((total, group) => total + group[changeKind], 0);
+    const sum = (changeKind: Change['change']): number =>
+      kindRows.reduce((total, group) => total + group[changeKind], 0);
     const namespace = `(${formatCount(kindRows.length)} namespaces)`;
     return [{ kind, namespace, added: sum('added'), removed: sum('removed'), changed: sum('changed') }];
   });

@@ -31,7 +31,12 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
       try {
         const [referenceArgument = 'latest'] = invocation.arguments;
         const pointOptions = { ...options, cluster: name };
-        const { reference, revision } = await resolveRestorePoint({ store, ring }, referenceArgument, pointOptions, invocation);
+        const { reference, revision } = await resolveRestorePoint(
+          { store, ring },
+          referenceArgument,
+          pointOptions,
+          invocation,
+        );
         const { cluster, id, doubt, content } = await findNamedSnapshot(store, ring, reference, name);
         if (doubt !== undefined) report.warn(doubt);
         // A real recovery would refuse an ambiguous `latest`, so the drill does too. An unreadable record is

@@ -17,7 +17,8 @@ export const find: Action<typeof findOptions> = async (invocation) => {
   const ignoreCase = options.ignoreCase === true;
   // The search compares bytes, because values need not be text. Only ASCII letters are case-folded.
   const searchText = lowerCaseIf(ignoreCase, Buffer.from(text).toString('latin1'));
-  const containsSearchText = (latin1: string): boolean => lowerCaseIf(ignoreCase, latin1).includes(searchText);
+  const containsSearchText = (latin1: string): boolean =>
+    lowerCaseIf(ignoreCase, latin1).includes(searchText);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const hits = new Map<KeyEntry, Hit>();
     const entriesToSearch: KeyEntry[] = [];

@@ -46,8 +46,11 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     onGap: ({ after }) =>
       report.warn(`the change log has a gap: some changes after revision ${after} were not recorded`),
     inStore: (work) => {
-      const storeResult = withStore({ ...storeInvocation, report: storeReport }, 'backup', async (store, ring) =>
-        work(clusterByName(store, ring, await requireClusterName(options.cluster, ring, store))),
+      const storeResult = withStore(
+        { ...storeInvocation, report: storeReport },
+        'backup',
+        async (store, ring) =>
+          work(clusterByName(store, ring, await requireClusterName(options.cluster, ring, store))),
       );
       // Messages from opening the store are printed only the first time. The follower itself reports an
       // unavailable store.

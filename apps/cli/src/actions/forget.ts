@@ -86,7 +86,8 @@ async function forgetById(
   ring: KeyRing,
 ): Promise<ExitCode> {
   const foundSnapshots = [];
-  for (const reference of references) foundSnapshots.push(await findSnapshot(store, ring, reference, options.cluster));
+  for (const reference of references)
+    foundSnapshots.push(await findSnapshot(store, ring, reference, options.cluster));
   const isUndone = options.undo === true;
   // Several snapshots are validated first, so that all are forgotten or none. Forgetting a single one
   // validates it anyway.

@@ -91,7 +91,10 @@ async function openSnapshotsWithAttachments(
     summary === undefined || summary.attachments.length === 0 ? [] : [summary],
   );
   const different = new Map(
-    snapshotsWithAttachments.map((summary) => [summary.attachments.map(({ sha256 }) => sha256).join(), summary]),
+    snapshotsWithAttachments.map((summary) => [
+      summary.attachments.map(({ sha256 }) => sha256).join(),
+      summary,
+    ]),
   );
   return Promise.all(
     Array.from(different.values(), async ({ id }) => ({
@@ -202,7 +205,9 @@ async function findKeyHistory(
   const prefixes = [
     ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes)),
   ];
-  const listCandidateKeys = (listCustomResources: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
+  const listCandidateKeys = (
+    listCustomResources: () => Promise<readonly Resource[]>,
+  ): Promise<readonly string[]> =>
     candidateKeysForName(words, { namespace, prefixes, defined: listCustomResources });
   const findFirstHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {

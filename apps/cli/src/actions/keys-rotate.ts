@@ -83,7 +83,8 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
       const oldNames = before.map(({ name }) => name);
       let exitCode: ExitCode = 0;
       try {
-        if (oldNames.length > 0) (await removeKeyFiles(store, next, oldNames, { signal })).forEach(report.warn);
+        if (oldNames.length > 0)
+          (await removeKeyFiles(store, next, oldNames, { signal })).forEach(report.warn);
       } catch (error) {
         exitCode = 1;
         report.warn(
@@ -98,7 +99,9 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
             ? 'The old writer and maintenance keys are no longer valid.'
             : `The old writer and maintenance keys are valid until ${begins}.`,
           'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys keeper`.',
-          ...(remainingOwners?.shutOut ?? []).map((name) => `${name} is revoked and cannot decrypt new backups.`),
+          ...(remainingOwners?.shutOut ?? []).map(
+            (name) => `${name} is revoked and cannot decrypt new backups.`,
+          ),
         ].join('\n'),
       );
       return exitCode;

@@ -258,7 +258,9 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       }
       const bundle = await openWithRemainingOwner(
         file.name,
-        keyFileContents.filter(({ name, removalMarker }) => name !== file.name && removalMarker === undefined),
+        keyFileContents.filter(
+          ({ name, removalMarker }) => name !== file.name && removalMarker === undefined,
+        ),
         await readOwnerSecrets({ given: options, sourceOf, report }),
         store.id,
       );
@@ -313,7 +315,8 @@ function requireOwnerKeyFile(name: string): void {
 export function findKeyFile(files: readonly ListedKeyFile[], reference: string): ListedKeyFile {
   const requestedName = reference.startsWith(KEYS_PREFIX) ? reference.slice(KEYS_PREFIX.length) : reference;
   const exactMatches = files.filter(({ name, label }) => name === requestedName || label === requestedName);
-  const matches = exactMatches.length > 0 ? exactMatches : files.filter(({ name }) => name.startsWith(requestedName));
+  const matches =
+    exactMatches.length > 0 ? exactMatches : files.filter(({ name }) => name.startsWith(requestedName));
   const [keyFile, ...otherMatches] = matches;
   if (keyFile !== undefined && otherMatches.length === 0) return keyFile;
   throw new CliError(

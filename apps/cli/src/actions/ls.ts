@@ -38,7 +38,9 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
             head: `     KEYS      SIZE${isLong ? LONG_TITLES : '  KEY'}`,
           });
     if (count === 0)
-      report.note(`there are no keys${prefixArgument === undefined ? '' : ` under ${prefixArgument}`} in ${view.title}`);
+      report.note(
+        `there are no keys${prefixArgument === undefined ? '' : ` under ${prefixArgument}`} in ${view.title}`,
+      );
     return 0;
   });
 };

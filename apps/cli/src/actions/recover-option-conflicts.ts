@@ -42,7 +42,10 @@ export function requireCompatibleOptions({
   for (const [mode, conflictingOptions, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {
     const conflictingOption = conflictingOptions.find(isOnCommandLine);
     if (conflictingOption !== undefined)
-      throw new UsageError(`${flagName(mode)} and ${flagName(conflictingOption)} cannot be combined.`, reason);
+      throw new UsageError(
+        `${flagName(mode)} and ${flagName(conflictingOption)} cannot be combined.`,
+        reason,
+      );
     if (mode !== 'ssh' && snapshot !== undefined)
       throw new UsageError(`${flagName(mode)} takes no snapshot.`, reason);
   }

@@ -101,19 +101,22 @@ async function repairUntilDone(
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
     const { steps, left } = plan;
-    if (steps.length === 0 || round > MAX_ROUNDS) return { done: completedSteps, failed: [], planned: steps, left };
+    if (steps.length === 0 || round > MAX_ROUNDS)
+      return { done: completedSteps, failed: [], planned: steps, left };
     if (options.yes !== true) {
       if (ask === undefined) return { done: completedSteps, failed: [], planned: steps, left };
       report.explain(['Repair plan:', ...steps.map((step) => `  ${formatStep(step)}`)].join('\n'));
       const answer = await ask('Continue? Type yes: ');
-      if (answer.trim().toLowerCase() !== 'yes') return { done: completedSteps, failed: [], planned: steps, left };
+      if (answer.trim().toLowerCase() !== 'yes')
+        return { done: completedSteps, failed: [], planned: steps, left };
     }
     const result = await repairStore(plan, { from, signal }, (step) => {
       report.note(formatStep(step));
     });
     completedSteps.push(...result.done);
     // Another round would fail in the same way.
-    if (result.failed.length > 0) return { done: completedSteps, failed: [...result.failed], planned: [], left };
+    if (result.failed.length > 0)
+      return { done: completedSteps, failed: [...result.failed], planned: [], left };
   }
 }
 

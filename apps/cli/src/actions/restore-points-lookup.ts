@@ -110,7 +110,9 @@ function findAroundTime(
   const after = intact.find(({ time }) => Date.parse(time) > at.getTime());
   const timelineRanges = ranges.filter(({ timeline }) => timeline.snapshots.some((each) => each === before));
   const point =
-    timelineRanges[0] && Date.parse(before!.time) < at.getTime() ? findRevisionAtTime(timelineRanges[0].timeline, at) : undefined;
+    timelineRanges[0] && Date.parse(before!.time) < at.getTime()
+      ? findRevisionAtTime(timelineRanges[0].timeline, at)
+      : undefined;
   const base = point && chooseBaseSnapshot(timelineRanges, point.revision);
   const continuesBefore = timelineRanges[0]?.timeline.snapshots.some((each) => each === after) === true;
   return {

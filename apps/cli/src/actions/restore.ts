@@ -262,7 +262,11 @@ async function restoreDataDirectory(
   // A remote URL is passed on as given, because its canonical form lacks the login parameters. A folder
   // becomes absolute.
   const store = storeUrl.startsWith('file:') ? storeUrl : options.store;
-  const otherMemberCommands = buildOtherMemberCommands(snapshot, plan, { ...options, below: prefixArgument, store });
+  const otherMemberCommands = buildOtherMemberCommands(snapshot, plan, {
+    ...options,
+    below: prefixArgument,
+    store,
+  });
   const next = [...stepsBeforeStart(snapshot, plan), ...nextSteps(snapshot, plan, alarms)];
   const { tool, name, bumpRevision } = plan;
   // --json: with --data-dir
@@ -313,7 +317,9 @@ async function restoreDataDirectory(
           : [
               '',
               'On the other members, from the same snapshot:',
-              ...otherMemberCommands.map(({ name: memberName, command }) => `\n  # ${memberName}\n  ${command}`),
+              ...otherMemberCommands.map(
+                ({ name: memberName, command }) => `\n  # ${memberName}\n  ${command}`,
+              ),
             ]),
         '',
         'Next:',
@@ -348,7 +354,9 @@ async function restoreAttachmentsOnly(
   const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
   // --json: with only --attachments
   report.answer({ snapshot: summary.id, cluster: summary.cluster, attachments: writtenAttachments }, () =>
-    writtenAttachments.length === 0 ? '' : `restored ${formatAttachments(writtenAttachments, options.attachments)!}`,
+    writtenAttachments.length === 0
+      ? ''
+      : `restored ${formatAttachments(writtenAttachments, options.attachments)!}`,
   );
 }
 

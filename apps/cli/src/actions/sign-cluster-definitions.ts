@@ -39,21 +39,31 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
     });
     const unsignedDefinitions = await listUnsignedDefinitions(store, ring, [createPublicKey(key)]);
     const printResult = (isSigned: boolean, sentence: string): void =>
-      report.answer({ signed: isSigned, definitions: unsignedDefinitions.map(definitionDocument) }, () => sentence);
+      report.answer(
+        { signed: isSigned, definitions: unsignedDefinitions.map(definitionDocument) },
+        () => sentence,
+      );
     if (unsignedDefinitions.length === 0) {
       printResult(true, 'Every definition is signed.');
       return 0;
     }
     report.explain(unsignedDefinitions.map(formatDefinition).join('\n'));
-    if (options.yes !== true && (await ask?.(confirmationPrompt(unsignedDefinitions.length)))?.trim() !== 'yes') {
+    if (
+      options.yes !== true &&
+      (await ask?.(confirmationPrompt(unsignedDefinitions.length)))?.trim() !== 'yes'
+    ) {
       printResult(
         false,
         `Nothing was signed.${ask === undefined ? ' Run the command again with --yes to sign.' : ''}`,
       );
       return 1;
     }
-    for (const definition of unsignedDefinitions) await signDefinition(store, ring, definition, key, new Date());
-    printResult(true, `signed ${plural(unsignedDefinitions.length, 'definition')}; the services see them within 5 minutes`);
+    for (const definition of unsignedDefinitions)
+      await signDefinition(store, ring, definition, key, new Date());
+    printResult(
+      true,
+      `signed ${plural(unsignedDefinitions.length, 'definition')}; the services see them within 5 minutes`,
+    );
     return 0;
   });
 };

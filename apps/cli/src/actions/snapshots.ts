@@ -30,7 +30,9 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
   const matchingSnapshots = listed.filter(({ summary: { labels } }) =>
     options.label.every(([key, value]) => labels[key] === value),
   );
-  const lateSnapshots = matchingSnapshots.filter((each) => each.late === 'after').map(({ summary }) => summary);
+  const lateSnapshots = matchingSnapshots
+    .filter((each) => each.late === 'after')
+    .map(({ summary }) => summary);
   for (const [cluster, ofCluster] of Map.groupBy(lateSnapshots, (summary) => summary.cluster)) {
     const ids = ofCluster.map(({ id }) => id);
     const { cause, remedy } = describeRevokedKey(ids);

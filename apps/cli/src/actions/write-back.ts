@@ -75,8 +75,16 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
     const now = await viewCluster(connection, { signal });
     try {
       const { summary } = snapshot;
-      await requireSameCluster({ then: snapshotView, now, summary, endpoints: options.endpoints }, invocation);
-      const choices = await resolveKeyArguments(words, options.prefix === true, [snapshotView, now], report.note);
+      await requireSameCluster(
+        { then: snapshotView, now, summary, endpoints: options.endpoints },
+        invocation,
+      );
+      const choices = await resolveKeyArguments(
+        words,
+        options.prefix === true,
+        [snapshotView, now],
+        report.note,
+      );
       const pairs = await findSelectedKeysInBothViews(snapshotView, now, choices, signal);
       const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
       const prefixes = [...snapshotView.kubernetes, ...now.kubernetes];
@@ -84,14 +92,25 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const shouldRestoreLeasedKey = (key: string): boolean =>
         options.withLeases === true || options.makePermanent === true || isKubernetesKey(key);
       const writePlan = await readWithThaw(listNeededChunks, () =>
-        planWriteBack(snapshotView, now, pairs, { ...options, restoresLeased: shouldRestoreLeasedKey, signal }),
+        planWriteBack(snapshotView, now, pairs, {
+          ...options,
+          restoresLeased: shouldRestoreLeasedKey,
+          signal,
+        }),
       );
-      const writeBackIdentity = { summary, revision: snapshotView.revision, keys: digestKeySelection(choices) };
+      const writeBackIdentity = {
+        summary,
+        revision: snapshotView.revision,
+        keys: digestKeySelection(choices),
+      };
       const interruptedBackup =
         options.resume === undefined
           ? undefined
           : await openInterruptedBackup(snapshot, writeBackIdentity, options.resume, invocation);
-      const plan = interruptedBackup === undefined ? writePlan : await planRemainingWrites(interruptedBackup, writePlan, choices, signal);
+      const plan =
+        interruptedBackup === undefined
+          ? writePlan
+          : await planRemainingWrites(interruptedBackup, writePlan, choices, signal);
       if (interruptedBackup === undefined) await suggestResume(snapshot, writeBackIdentity, plan, invocation);
 
       const objects = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
@@ -111,7 +130,8 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
 
       // A resumed write-back needs no new backup: the keys that it writes are unchanged since the first one.
       const backup =
-        interruptedBackup?.summary ?? (await backUpBeforeWriting(snapshot, writeBackIdentity, now.revision, connection, invocation));
+        interruptedBackup?.summary ??
+        (await backUpBeforeWriting(snapshot, writeBackIdentity, now.revision, connection, invocation));
       const undo = undoCommand(invocation, interruptedBackup === undefined ? plan.writes : undefined, backup);
       const goOn = resumeCommand(invocation, snapshotView.revision, summary, backup);
       const work: Work = { then: snapshotView, connection, writes: plan.writes, leases, goOn, undo };
@@ -201,7 +221,10 @@ async function openInterruptedBackup(
     'look',
   );
   const { id, labels } = interruptedBackup.summary;
-  if (isBackupOfWriteBack(interruptedBackup.summary, writeBackIdentity) && labels[REVISION_LABEL] === String(writeBackIdentity.revision))
+  if (
+    isBackupOfWriteBack(interruptedBackup.summary, writeBackIdentity) &&
+    labels[REVISION_LABEL] === String(writeBackIdentity.revision)
+  )
     return interruptedBackup;
   throw new CliError(
     'write-back.not-begun',
@@ -240,7 +263,9 @@ async function suggestResume(
 ): Promise<void> {
   const isAnyLost = writes.some(({ now }) => now !== undefined);
   if (!isAnyLost || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
-  const interruptedBackup = await findNewestSnapshot(cluster, (each) => isBackupOfWriteBack(each, writeBackIdentity));
+  const interruptedBackup = await findNewestSnapshot(cluster, (each) =>
+    isBackupOfWriteBack(each, writeBackIdentity),
+  );
   if (interruptedBackup === undefined) return;
   const revision = interruptedBackup.labels[REVISION_LABEL];
   const at = revision === String(writeBackIdentity.revision) ? '' : `--revision ${revision} and `;

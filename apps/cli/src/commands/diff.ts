@@ -40,7 +40,8 @@ export const diffOptions = {
   ...outputOptions,
 } as const;
 
-const sideDescription = '`latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory';
+const sideDescription =
+  '`latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory';
 
 export const diff = defineCommand({
   name: 'diff',

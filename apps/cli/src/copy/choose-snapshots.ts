@@ -63,7 +63,9 @@ function chooseByReference(
   const idsByCluster = new Map<string, Set<string>>();
   for (const reference of references) {
     const { cluster, snapshot } =
-      reference === 'latest' ? findLatest(allClusters, where) : findByIdPrefix(allClusters, reference.toLowerCase(), where);
+      reference === 'latest'
+        ? findLatest(allClusters, where)
+        : findByIdPrefix(allClusters, reference.toLowerCase(), where);
     const ofCluster = idsByCluster.get(cluster) ?? new Set();
     idsByCluster.set(cluster, ofCluster.add(snapshot));
   }
@@ -93,9 +95,15 @@ function findLatest(allClusters: readonly ClusterSnapshots[], where: string): Sn
   return { cluster: onlyHolder.cluster, snapshot: onlyHolder.snapshots.at(-1)! };
 }
 
-function findByIdPrefix(allClusters: readonly ClusterSnapshots[], reference: string, where: string): SnapshotMatch {
+function findByIdPrefix(
+  allClusters: readonly ClusterSnapshots[],
+  reference: string,
+  where: string,
+): SnapshotMatch {
   const prefixMatches = allClusters.flatMap(({ cluster, snapshots }) =>
-    snapshots.filter((id) => id.startsWith(reference)).map((snapshot): SnapshotMatch => ({ cluster, snapshot })),
+    snapshots
+      .filter((id) => id.startsWith(reference))
+      .map((snapshot): SnapshotMatch => ({ cluster, snapshot })),
   );
   const exactMatches = prefixMatches.filter(({ snapshot }) => snapshot === reference);
   const matches = exactMatches.length > 0 ? exactMatches : prefixMatches;

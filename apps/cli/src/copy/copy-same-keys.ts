@@ -65,7 +65,12 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
   const copyChangeLogFor = async (plan: CopyPlan): Promise<void> => {
     const { cluster, listing, missing } = plan;
     const selection = { cluster, snapshots: [...listing.snapshots, ...missing] };
-    const copiedChangeLog = await copyChangeLog(from, to, selection, { dryRun, signal, onCopied, warn: report.warn });
+    const copiedChangeLog = await copyChangeLog(from, to, selection, {
+      dryRun,
+      signal,
+      onCopied,
+      warn: report.warn,
+    });
     changeLogTotals.objects += copiedChangeLog.objects;
     changeLogTotals.bytes += copiedChangeLog.bytes;
     changeLogTotals.ignored += copiedChangeLog.ignored ?? 0;

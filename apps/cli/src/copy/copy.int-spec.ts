@@ -235,7 +235,8 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const segment = { etcdCluster: 'cdf818194e3a8c32', after: 5, to: 5, times: [] };
     await putSegment(clusterByName(store, ring, 'prod'), segment, noRows, new Date());
     await storage.close();
-    const copy = (to: string, ...words: string[]) => kloset('copy', '--from', changeLogStore, '--to', to, ...words);
+    const copy = (to: string, ...words: string[]) =>
+      kloset('copy', '--from', changeLogStore, '--to', to, ...words);
     const to = await newTarget();
     const dry = await copy(to, '--dry-run', '--json');
     const { stdout } = await copy(to, '--json');

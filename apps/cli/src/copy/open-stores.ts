@@ -123,7 +123,10 @@ export async function openCopyKeys(
       'Give the missing key, or create a destination with the same keys (etcd-kloset init NEW --copy-keys-from STORE), which needs no re-encryption.',
     );
   }
-  return { from: await openGivenKey(from, 'decrypt', keyContext), to: await openGivenKey(to, 'backup', toUse) };
+  return {
+    from: await openGivenKey(from, 'decrypt', keyContext),
+    to: await openGivenKey(to, 'backup', toUse),
+  };
 }
 
 /**
@@ -169,7 +172,9 @@ async function haveSameModificationTimes(first: Storage, second: Storage): Promi
     break;
   }
   for (const name of names) {
-    const [firstTime, secondTime] = await Promise.all([first, second].map((storage) => modifiedAtSecond(storage, name)));
+    const [firstTime, secondTime] = await Promise.all(
+      [first, second].map((storage) => modifiedAtSecond(storage, name)),
+    );
     if (firstTime === undefined || firstTime !== secondTime) return false;
   }
   return true;

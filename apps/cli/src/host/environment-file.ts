@@ -9,10 +9,15 @@ const ASSIGNMENT =
 export function parseEnvironmentFile(text: string): Variables {
   const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
   return Object.fromEntries(
-    Array.from(normalizeText(text).matchAll(ASSIGNMENT), ([, name, singleQuoted = '', double = '', unquoted]) => [
-      name!,
-      singleQuoted + double.replace(/\\(["\\`$\n])/g, unescape) + unquoted!.trimEnd().replace(/\\([^])/g, unescape),
-    ]),
+    Array.from(
+      normalizeText(text).matchAll(ASSIGNMENT),
+      ([, name, singleQuoted = '', double = '', unquoted]) => [
+        name!,
+        singleQuoted +
+          double.replace(/\\(["\\`$\n])/g, unescape) +
+          unquoted!.trimEnd().replace(/\\([^])/g, unescape),
+      ],
+    ),
   );
 }
 

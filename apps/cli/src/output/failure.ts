@@ -55,7 +55,9 @@ export function errorDocument(error: unknown): {
   const advice = isKlosetError(error) ? (error.advice ?? null) : null;
   const description = describeError(error);
   const message =
-    advice !== null && description.endsWith(`\n${advice}`) ? description.slice(0, -advice.length - 1) : description;
+    advice !== null && description.endsWith(`\n${advice}`)
+      ? description.slice(0, -advice.length - 1)
+      : description;
   if (isKlosetError(error)) return { code: error.code, message, advice };
   return { code: isSystemError(error) ? 'system' : 'internal', message, advice };
 }

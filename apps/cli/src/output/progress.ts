@@ -160,7 +160,12 @@ export function describeProgress(progress: Progress, perSecond: number | undefin
   }
 }
 
-function byteProgress(shortText: string, rate: string, doneBytes: number, total: number | undefined): ProgressText {
+function byteProgress(
+  shortText: string,
+  rate: string,
+  doneBytes: number,
+  total: number | undefined,
+): ProgressText {
   return { text: shortText + rate, short: shortText, done: doneBytes, total };
 }
 

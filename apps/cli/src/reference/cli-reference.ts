@@ -41,7 +41,10 @@ non-zero exit code. If \`status\` cannot read the store, it prints both the erro
 export function renderCliReference(outputs: JsonOutputs): string {
   const shared = findSharedOptions();
   const listedCommands = new Set(Object.values(helpSections).flat());
-  const sections = { ...helpSections, 'Other commands': shownCommands.filter((each) => !listedCommands.has(each)) };
+  const sections = {
+    ...helpSections,
+    'Other commands': shownCommands.filter((each) => !listedCommands.has(each)),
+  };
   const thaw = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
   return [
     INTRODUCTION,
@@ -94,7 +97,9 @@ function renderCommand(
     Map.groupBy(visibleOptions.filter(isShared), ([, { group }]) => group),
     ([group, options]) => {
       const isWhole = options.length === [...shared.values()].filter((each) => each.group === group).length;
-      const optionsSuffix = isWhole ? '' : ` (${options.map(([key]) => inlineCode(flagName(key))).join(', ')})`;
+      const optionsSuffix = isWhole
+        ? ''
+        : ` (${options.map(([key]) => inlineCode(flagName(key))).join(', ')})`;
       return `${headingLink(group!, groupHeading(group))}${optionsSuffix}`;
     },
   );

@@ -69,7 +69,11 @@ async function checkMembers(session: Session, hosts: readonly Host[]): Promise<S
   const otherMembers = listOtherMembers(members);
   if (failures.length > 0 || otherMembers.length === 0) return failures;
   return [
-    { name: 'hosts', status: 'warning', detail: `members that were not checked: ${formatNameList(otherMembers)}` },
+    {
+      name: 'hosts',
+      status: 'warning',
+      detail: `members that were not checked: ${formatNameList(otherMembers)}`,
+    },
   ];
 }
 

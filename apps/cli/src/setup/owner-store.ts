@@ -81,7 +81,12 @@ export function withOwnerStore<Result>(
   work: (store: Store, bundle: MasterBundle) => Promise<Result>,
 ): Promise<Result> {
   const { options, report, signal } = session;
-  const storageOptions = { report, signal, create: bundle === undefined, retryTimeoutMs: options.retryTimeout };
+  const storageOptions = {
+    report,
+    signal,
+    create: bundle === undefined,
+    retryTimeoutMs: options.retryTimeout,
+  };
   return withStorage(address, storageOptions, async (storage) => {
     if (bundle !== undefined) return work(await openWithOptions(session, storage), bundle);
     await prepareEmptyLocation(storage, report);

@@ -77,7 +77,12 @@ export async function planStoreAccess(
       const ownVariables =
         copiedFiles !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
       const variables = { ...pickFromModel('variables', AZURE_VARIABLE), ...ownVariables };
-      return { address: hostAddress, files: place.files, variables, origin: copiedFiles ? 'this machine' : 'kept' };
+      return {
+        address: hostAddress,
+        files: place.files,
+        variables,
+        origin: copiedFiles ? 'this machine' : 'kept',
+      };
     }
     const withCredentials = (text: string): Pick<StoreAccess, 'address' | 'files'> => ({
       address: hostAddress,

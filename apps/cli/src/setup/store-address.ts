@@ -23,7 +23,10 @@ export function withParameters(address: string, parameters: readonly AddressPara
 /** Sets the terms of Object Lock, or removes them. */
 export function withLock(address: string, terms: string | undefined): string {
   const otherParameters = listParameters(address).filter(([name]) => name !== 'lock');
-  return withParameters(address, terms === undefined ? otherParameters : [...otherParameters, ['lock', terms]]);
+  return withParameters(
+    address,
+    terms === undefined ? otherParameters : [...otherParameters, ['lock', terms]],
+  );
 }
 
 /** The last part of the path, or else the bucket: `prod` for s3://etcd-backups/prod. */

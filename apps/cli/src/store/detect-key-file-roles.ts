@@ -16,7 +16,9 @@ const KEYS = [
  *
  * @throws UsageError; KlosetStoreError `key.*`
  */
-export async function assignKeyRoles(resolvedOptions: ResolvedOptions<Options>): Promise<ResolvedOptions<Options>> {
+export async function assignKeyRoles(
+  resolvedOptions: ResolvedOptions<Options>,
+): Promise<ResolvedOptions<Options>> {
   const values: Record<string, unknown> = { ...resolvedOptions.values };
   const sources = new Map<string, Source>();
   for (const { any, ...optionOf } of KEYS) {

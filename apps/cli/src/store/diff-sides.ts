@@ -47,7 +47,8 @@ export async function withDiffSides(
       'Give `latest`, or the id of a snapshot.',
     );
   const requestedSides = [{ ...first, revision: first.revision ?? revision, time }, ...otherSides];
-  if (!sides.some(({ is }) => is === 'snapshot')) return openSides(invocation, requestedSides, undefined, work);
+  if (!sides.some(({ is }) => is === 'snapshot'))
+    return openSides(invocation, requestedSides, undefined, work);
   if (store === undefined) {
     const { name } = sides.find(({ is }) => is === 'snapshot')!;
     throw new UsageError(
@@ -72,7 +73,9 @@ async function openSides(
   if (side === undefined) return work([]);
   const { is, name: reference, ...pointOptions } = side;
   const openRemainingSides = (openedSide: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
-    openSides(invocation, otherSides, store, (remainingSides) => work([{ is, ...openedSide }, ...remainingSides]));
+    openSides(invocation, otherSides, store, (remainingSides) =>
+      work([{ is, ...openedSide }, ...remainingSides]),
+    );
   if (is === 'snapshot') {
     const { cluster } = invocation.options;
     const at = await resolveRestorePoint(
@@ -107,7 +110,8 @@ async function parseSide(text: string): Promise<Side> {
   if (kindOfText !== undefined) return { is: kindOfText, name: text, revision: undefined };
   const [, name = text, revision] = AT_REVISION.exec(text) ?? [];
   const kindOfName = await detectSideKind(name);
-  if (kindOfName !== undefined) return { is: kindOfName, name, revision: revision === undefined ? undefined : Number(revision) };
+  if (kindOfName !== undefined)
+    return { is: kindOfName, name, revision: revision === undefined ? undefined : Number(revision) };
   throw new UsageError(
     `${text} is neither a snapshot nor an existing file or folder.`,
     'Give `latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory.',

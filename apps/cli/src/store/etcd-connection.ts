@@ -144,7 +144,9 @@ async function resolveAuth(
 ): Promise<EtcdAuth | undefined> {
   const { user: userOption, password, passwordFile } = options;
   if (userOption === undefined) {
-    const isOnCommandLine = (['password', 'passwordFile'] as const).some((name) => sourceOf(name) === 'command line');
+    const isOnCommandLine = (['password', 'passwordFile'] as const).some(
+      (name) => sourceOf(name) === 'command line',
+    );
     if (isOnCommandLine) throw new UsageError('A password is given without --user.');
     return undefined;
   }
@@ -165,7 +167,8 @@ async function resolveAuth(
       'Give --password-file, or set ETCD_KLOSET_PASSWORD or ETCDCTL_PASSWORD.',
     );
   }
-  if (otherSources.length > 0) throw new UsageError('The password is given in more than one way.', 'Give it once.');
+  if (otherSources.length > 0)
+    throw new UsageError('The password is given in more than one way.', 'Give it once.');
   // A pipe or a terminal cannot be read a second time.
   const isInFile =
     way.read === readFromFile && statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;

@@ -108,7 +108,11 @@ export function prefetchKeyFiles(
 }
 
 /** @throws UsageError when no key is given; KlosetStoreError `key.*` */
-export async function openGivenKey(store: Store, keyPurpose: KeyPurpose, keyContext: KeyContext): Promise<KeyRing> {
+export async function openGivenKey(
+  store: Store,
+  keyPurpose: KeyPurpose,
+  keyContext: KeyContext,
+): Promise<KeyRing> {
   const ring = await openGivenKeyIfAny(store, keyPurpose, keyContext);
   if (ring === undefined) throw new UsageError('No key was given.', ADVICE[keyPurpose]);
   return ring;

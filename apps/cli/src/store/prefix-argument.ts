@@ -14,12 +14,17 @@ interface PrefixInvocation {
  * @param at the index of PREFIX among the arguments
  * @throws UsageError
  */
-export function parsePrefixArgument({ arguments: words, options }: PrefixInvocation, at = 0): Uint8Array | undefined {
+export function parsePrefixArgument(
+  { arguments: words, options }: PrefixInvocation,
+  at = 0,
+): Uint8Array | undefined {
   const prefixArgument = words[at];
   if (prefixArgument === undefined) {
     if (options.prefix === true)
       throw new UsageError('--prefix needs a PREFIX argument.', 'Give one, such as /tenant-a/.');
     return undefined;
   }
-  return parseKey(options.prefix === true || prefixArgument.endsWith('/') ? prefixArgument : `${prefixArgument}/`);
+  return parseKey(
+    options.prefix === true || prefixArgument.endsWith('/') ? prefixArgument : `${prefixArgument}/`,
+  );
 }

@@ -56,7 +56,8 @@ export async function resolveRestorePoint(
     signal,
   );
   restorePoint.warnings.forEach(report.warn);
-  if (restorePoint.at !== undefined && time !== undefined) report.note(describeRevisionAtTime(time, restorePoint.at));
+  if (restorePoint.at !== undefined && time !== undefined)
+    report.note(describeRevisionAtTime(time, restorePoint.at));
   return { reference: restorePoint.snapshot, revision: restorePoint.revision };
 }
 

@@ -139,5 +139,8 @@ function buildRerunCommand({ words, options }: ThawInvocation, { frozen }: ThawP
   const isToBeAsked = frozen.objects > 0 && options.thaw === undefined;
   // Options must come before `--`.
   const end = keptWords.includes('--') ? keptWords.indexOf('--') : keptWords.length;
-  return shellCommand([PROGRAM, ...keptWords.toSpliced(end, 0, ...(isToBeAsked ? ['--thaw', 'standard'] : []))]);
+  return shellCommand([
+    PROGRAM,
+    ...keptWords.toSpliced(end, 0, ...(isToBeAsked ? ['--thaw', 'standard'] : [])),
+  ]);
 }

@@ -140,7 +140,9 @@ function formatSkipped(skippedPairs: readonly KeyPair[]): string[] {
     ...(changed === 0
       ? []
       : [`${plural(changed, 'key')} with a different value than in the snapshot: --overwrite writes them`]),
-    ...(newerKeyCount === 0 ? [] : [`${plural(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
+    ...(newerKeyCount === 0
+      ? []
+      : [`${plural(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
   ];
 }
 

@@ -69,13 +69,18 @@ export async function requireSameCluster(
  * Checks whether most shared keys have the same create revision, sampling the first block of keys. Undefined
  * if the samples share no key.
  */
-async function compareCreateRevisions(snapshotView: KeyView, now: KeyView): Promise<'same' | 'other' | undefined> {
+async function compareCreateRevisions(
+  snapshotView: KeyView,
+  now: KeyView,
+): Promise<'same' | 'other' | undefined> {
   const createRevisions = new Map(
     (await readFirstEntryBatch(snapshotView)).map((entry) => [entry.latin1, entry.createRevision]),
   );
   const commonEntries = (await readFirstEntryBatch(now)).filter(({ latin1 }) => createRevisions.has(latin1));
   if (commonEntries.length === 0) return undefined;
-  const unchangedEntries = commonEntries.filter(({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision);
+  const unchangedEntries = commonEntries.filter(
+    ({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision,
+  );
   return unchangedEntries.length * 2 > commonEntries.length ? 'same' : 'other';
 }
 

@@ -49,7 +49,11 @@ export function resumeCommand(
  * did some of them
  */
 export function undoCommand(
-  { words, arguments: [, ...selectionArguments], options }: Pick<WriteBackInvocation, 'words' | 'arguments' | 'options'>,
+  {
+    words,
+    arguments: [, ...selectionArguments],
+    options,
+  }: Pick<WriteBackInvocation, 'words' | 'arguments' | 'options'>,
   writes: readonly KeyPair[] | undefined,
   backup: SnapshotSummary,
 ): string {

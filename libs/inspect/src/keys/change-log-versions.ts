@@ -66,7 +66,10 @@ export class ChangeLogVersions {
   /** The cluster, with a storage that also serves the chunks of all versions found so far. */
   get cluster(): Cluster {
     const { store } = this.#cluster;
-    return { ...this.#cluster, store: { ...store, storage: withSegmentChunks(this.#cluster, this.#outlines) } };
+    return {
+      ...this.#cluster,
+      store: { ...store, storage: withSegmentChunks(this.#cluster, this.#outlines) },
+    };
   }
 
   /** The size of a chunk in which a version was found. */

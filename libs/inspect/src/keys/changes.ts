@@ -124,9 +124,15 @@ function withoutNoisyKeys(
   };
 }
 
-function decodeFoundValue(keyWithValue: KeyWithValue | undefined, opener: ValueDecryptor): ReadValue | undefined {
+function decodeFoundValue(
+  keyWithValue: KeyWithValue | undefined,
+  opener: ValueDecryptor,
+): ReadValue | undefined {
   return (
-    keyWithValue && { bytes: keyWithValue.value, content: decryptAndDecodeValue(keyWithValue.entry.key, keyWithValue.value, opener) }
+    keyWithValue && {
+      bytes: keyWithValue.value,
+      content: decryptAndDecodeValue(keyWithValue.entry.key, keyWithValue.value, opener),
+    }
   );
 }
 

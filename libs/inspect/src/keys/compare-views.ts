@@ -134,11 +134,14 @@ async function* compareBatch(
   const fitsInMemory =
     pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= bytesAtOnce;
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
-  const remainingPairs = fitsInMemory ? pairs : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
+  const remainingPairs = fitsInMemory
+    ? pairs
+    : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
   for (let from = 0, to = 0; from < remainingPairs.length; from = to) {
     for (
       let bytes = 0;
-      to < remainingPairs.length && (to === from || bytes + estimateBeforeAndAfterValueBytes(remainingPairs[to]!) <= bytesAtOnce);
+      to < remainingPairs.length &&
+      (to === from || bytes + estimateBeforeAndAfterValueBytes(remainingPairs[to]!) <= bytesAtOnce);
       to++
     )
       bytes += estimateBeforeAndAfterValueBytes(remainingPairs[to]!);

@@ -192,7 +192,9 @@ class KeyEventCollector {
     const isSameHistory = before !== undefined && this.#changeLog.isSameTimeline(before, until);
     if (!isSameHistory) this.#history++;
     let now: RowEntry | undefined;
-    const allVersions = [...snapshotVersions, ...changeLogVersions].sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
+    const allVersions = [...snapshotVersions, ...changeLogVersions].sort(
+      (a, b) => a.modRevision - b.modRevision || a.sub - b.sub,
+    );
     const onlyInChangeLog = new Set(changeLogVersions);
     for (const entry of allVersions) {
       now = await this.#find(entry);
@@ -223,13 +225,19 @@ class KeyEventCollector {
     const candidates = this.#knownVersions.get(name) ?? [];
     this.#knownVersions.set(name, candidates);
     const history = this.#history;
-    const sameVersion = candidates.find((candidate) => candidate.history === history || isSameRow(candidate.entry, entry));
+    const sameVersion = candidates.find(
+      (candidate) => candidate.history === history || isSameRow(candidate.entry, entry),
+    );
     const matchingVersion = sameVersion ?? (await this.#findWithSameValue(candidates, entry));
-    if (matchingVersion?.history !== history) candidates.push({ entry: matchingVersion?.entry ?? entry, history });
+    if (matchingVersion?.history !== history)
+      candidates.push({ entry: matchingVersion?.entry ?? entry, history });
     return matchingVersion?.entry;
   }
 
-  async #findWithSameValue(candidates: readonly KnownVersion[], entry: RowEntry): Promise<KnownVersion | undefined> {
+  async #findWithSameValue(
+    candidates: readonly KnownVersion[],
+    entry: RowEntry,
+  ): Promise<KnownVersion | undefined> {
     for (const candidate of candidates) {
       const values: Buffer[] = [];
       await this.#readValues([candidate.entry, entry], (at, value) => void (values[at] = Buffer.from(value)));

@@ -136,7 +136,9 @@ class CachedKeys {
 
   *#unpack({ keys, size, packed }: Block): Generator<readonly RowEntry[]> {
     const uncompressed = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
-    const columns = createColumnViews(uncompressed.byteOffset === 0 ? uncompressed.buffer : new Uint8Array(uncompressed).buffer);
+    const columns = createColumnViews(
+      uncompressed.byteOffset === 0 ? uncompressed.buffer : new Uint8Array(uncompressed).buffer,
+    );
     let start = 0;
     for (let from = 0; from < keys; from += ENTRIES_AT_ONCE) {
       const entries: RowEntry[] = [];
@@ -217,7 +219,12 @@ class KeyBlockBuilder {
     const level = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
     // Create a separate string: a slice would keep the whole text in memory.
     const first = text.toString('latin1', 0, this.#columns.end[0]);
-    this.#blocks.push({ first, keys, size: uncompressed.length, packed: zstdCompressSync(uncompressed, level) });
+    this.#blocks.push({
+      first,
+      keys,
+      size: uncompressed.length,
+      packed: zstdCompressSync(uncompressed, level),
+    });
     this.#keys = [];
     this.#end = 0;
   }

@@ -187,7 +187,8 @@ export async function findRevisionBeforeDeletion(
   isMeant: (latin1: string) => boolean,
   namespace?: string,
 ): Promise<BeforeDeletion | undefined> {
-  const revisionBeforeTermination = namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
+  const revisionBeforeTermination =
+    namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
   const last = revisionBeforeTermination ?? view.revision;
   const deleted = (await view.deleted?.(createDataKeyFilter(view, isMeant))) ?? [];
   const deletedKeys = namespace === undefined ? deleted : await omitAutoRecreatedObjects(view, deleted);

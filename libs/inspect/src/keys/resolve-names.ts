@@ -60,7 +60,10 @@ export async function expandKindAndNames(
   const [kind, ...names] = words;
   if (kind === undefined || names.length === 0 || words.some((word) => word.includes('/'))) return words;
   let customResources: Promise<readonly Resource[]> | undefined;
-  const options = { prefixes: view.kubernetes, defined: () => (customResources ??= readCustomResources(view)) };
+  const options = {
+    prefixes: view.kubernetes,
+    defined: () => (customResources ??= readCustomResources(view)),
+  };
   const isKind = async (word: string): Promise<boolean> =>
     (await candidateKeysForName(word, options)).length > 0;
   if ((await findEntry(view, parseKey(kind))) !== undefined || !(await isKind(kind))) return words;
@@ -100,7 +103,8 @@ export async function listEntriesWithPrefix(
   signal?: AbortSignal,
 ): Promise<KeyEntry[]> {
   const allEntries: KeyEntry[] = [];
-  for await (const block of view.entries({ prefix, signal })) for (const entry of block) allEntries.push(entry);
+  for await (const block of view.entries({ prefix, signal }))
+    for (const entry of block) allEntries.push(entry);
   return allEntries;
 }
 
@@ -142,7 +146,10 @@ export async function resolveKeyRange(
   for (const place of places) {
     const isOne = !place.endsWith('/');
     const exactKey = latin1(Buffer.from(place));
-    const range = { prefix: Buffer.from(place), ...(isOne && { isWanted: (key: string) => key === exactKey }) };
+    const range = {
+      prefix: Buffer.from(place),
+      ...(isOne && { isWanted: (key: string) => key === exactKey }),
+    };
     if (await hasKeysInRange(views, range)) return range;
     ranges.push(range);
   }
@@ -227,7 +234,8 @@ function tryResolveResourceKeys(
 /** Reads the custom resources that the clusters define. */
 export async function readCustomResources(...views: readonly KeyView[]): Promise<readonly Resource[]> {
   const resources: Resource[] = [];
-  for (const view of views) resources.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
+  for (const view of views)
+    resources.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
   return resources;
 }
 

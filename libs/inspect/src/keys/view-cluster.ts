@@ -89,7 +89,8 @@ class LiveView implements ClusterView {
       const [first] = keys;
       if (first === undefined) return;
       const key = latin1(first.key);
-      const prefix = KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(first);
+      const prefix =
+        KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(first);
       if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
       const slash = key.indexOf('/', 1);
       const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);

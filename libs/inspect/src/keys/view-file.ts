@@ -106,6 +106,9 @@ function requireRevisionInRange(
     isAhead
       ? `${title} ends at revision ${revision} and does not contain revision ${requestedRevision}`
       : `revision ${requestedRevision} was compacted before ${title} was written`,
-    { advice: `It has revisions ${compactRevision} to ${revision}.`, context: { revision: requestedRevision } },
+    {
+      advice: `It has revisions ${compactRevision} to ${revision}.`,
+      context: { revision: requestedRevision },
+    },
   );
 }

@@ -159,7 +159,9 @@ export async function readValues(
 /** Lists the chunks that hold the values of the entries and may be in cold storage. */
 export function listChunksForEntries(entries: readonly KeyEntry[]): WantedChunks {
   const sources = entries.map((entry) => asRowEntry(entry).source);
-  return new Map(sources.filter((each) => !each.startsWith(CHANGE_LOG_TAG)).map((digest) => [digest, undefined]));
+  return new Map(
+    sources.filter((each) => !each.startsWith(CHANGE_LOG_TAG)).map((digest) => [digest, undefined]),
+  );
 }
 
 function asRowEntry(entry: KeyEntry): RowEntry {

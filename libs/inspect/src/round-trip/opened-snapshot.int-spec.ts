@@ -290,7 +290,10 @@ for (const version of testedEtcdVersions()) {
 
       it('can be served by etcd, including leases granted after the snapshot', async () => {
         const restorePoint = await deriveSnapshotAtRevision(named, last - 5);
-        const { file, leasesMade } = await restoreToFile(restorePoint, path.join(scratch.folder, 'followed.db'));
+        const { file, leasesMade } = await restoreToFile(
+          restorePoint,
+          path.join(scratch.folder, 'followed.db'),
+        );
         expect(leasesMade).toBeGreaterThan(0);
         const etcd = await RestoredEtcd.fromFile(tools, file);
         try {

@@ -75,9 +75,12 @@ async function sumSizesByCluster(
   signal: AbortSignal | undefined,
 ): Promise<Map<string, { kept: number; objects: number }>> {
   const sizesByCluster = new Map<string, { kept: number; objects: number }>();
-  for await (const { name, size } of storage.list(onlyCluster === undefined ? '' : clusterPrefix(onlyCluster), {
-    signal,
-  })) {
+  for await (const { name, size } of storage.list(
+    onlyCluster === undefined ? '' : clusterPrefix(onlyCluster),
+    {
+      signal,
+    },
+  )) {
     const { cluster } = parseObjectName(name);
     const sizes = sizesByCluster.get(cluster) ?? { kept: 0, objects: 0 };
     sizesByCluster.set(cluster, sizes);

@@ -71,7 +71,8 @@ export async function ensureClusterConfigObject(
   const before = await readClusterDefinition(cluster);
   const carriedDefinition = definitionToCarryOver(before);
   const number = Number(last) + 1;
-  if ((await putClusterConfigObject(cluster, number, { name, created, ...carriedDefinition })) === 'exists') return;
+  if ((await putClusterConfigObject(cluster, number, { name, created, ...carriedDefinition })) === 'exists')
+    return;
   warn?.(
     `configuration ${Number(last)} of cluster ${name} is damaged and was rewritten as configuration ${number}` +
       (before === undefined || Object.keys(carriedDefinition).length === 0
@@ -359,7 +360,13 @@ export async function readClusterConfigObject(cluster: Cluster, id: string): Pro
  */
 function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
   const object = clusterConfigObjectName(cluster.id, Number(id));
-  const plaintext = decryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, bytes, object);
+  const plaintext = decryptObject(
+    cluster.ring,
+    cluster.id,
+    { magic: 'KLG', kind: 'config', id },
+    bytes,
+    object,
+  );
   const { format: _, ...config } = parseJsonWithSchema(
     schema,
     plaintext,

@@ -140,7 +140,8 @@ function exportRawPublicKey(key: KeyObject, prefix: Uint8Array): Uint8Array {
 }
 
 function requireLength(description: string, bytes: Uint8Array, length: number): void {
-  if (bytes.length !== length) throw new RangeError(`${description} has ${length} bytes, not ${bytes.length}`);
+  if (bytes.length !== length)
+    throw new RangeError(`${description} has ${length} bytes, not ${bytes.length}`);
 }
 
 let hasMlKem = false;

@@ -103,7 +103,8 @@ export async function removeRepairedFromDamageNotes(
       const { objects } = await readNote(cluster, id);
       const stillDamaged = objects.filter(isDamaged);
       if (stillDamaged.length === objects.length) continue;
-      if (stillDamaged.length > 0) await putDamageNote(cluster, { type: 'damaged', objects: stillDamaged }, now);
+      if (stillDamaged.length > 0)
+        await putDamageNote(cluster, { type: 'damaged', objects: stillDamaged }, now);
       await cluster.store.storage.delete(noteName(cluster.id, id));
       await cluster.store.cache?.forget(noteName(cluster.id, id));
     } catch (error) {

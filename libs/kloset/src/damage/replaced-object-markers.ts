@@ -80,7 +80,8 @@ export async function putReplacement(
 export async function recordNoReplacement(cluster: Cluster, lostDigest: string, now: Date): Promise<void> {
   if ((await putMarker(cluster, 'replaced', lostDigest, NO_REPLACEMENT, now)) === 'created') return;
   // The existing marker names a replacement, which is now lost too.
-  if ((await readReplacements(cluster, [lostDigest])).has(lostDigest)) await putReplacement(cluster, lostDigest, NO_REPLACEMENT, now);
+  if ((await readReplacements(cluster, [lostDigest])).has(lostDigest))
+    await putReplacement(cluster, lostDigest, NO_REPLACEMENT, now);
 }
 
 /** Returns undefined if the marker records no replacement, or has a form that only a newer version knows. */
@@ -198,7 +199,8 @@ export async function findRestoredOriginals(
 ): Promise<ReadonlySet<string>> {
   const markerResults = await mapConcurrently(replaced, READ_CONCURRENCY, async (digest) => {
     const lostChecks = [await isLostCached(place, replaced, { kind: 'chunk', digest })];
-    if (lostChecks[0] === true) lostChecks.push(await isLostCached(place, replaced, { kind: 'table', digest }));
+    if (lostChecks[0] === true)
+      lostChecks.push(await isLostCached(place, replaced, { kind: 'table', digest }));
     return lostChecks.includes(false) ? [digest] : [];
   });
   return new Set(markerResults.flat());
@@ -215,7 +217,11 @@ function isLostCached(
 /** Caches reads per listing, because many snapshots need the same objects. */
 const cachesByListing = new WeakMap<readonly string[], Map<string, Promise<unknown>>>();
 
-function cachePerListing<T>(listing: readonly string[], cacheKey: string, load: () => Promise<T>): Promise<T> {
+function cachePerListing<T>(
+  listing: readonly string[],
+  cacheKey: string,
+  load: () => Promise<T>,
+): Promise<T> {
   const listingCache = cachesByListing.get(listing) ?? new Map<string, Promise<unknown>>();
   cachesByListing.set(listing, listingCache);
   const pendingRead = listingCache.get(cacheKey) ?? load();
@@ -351,7 +357,11 @@ function applyReplacementsToChunk(
 }
 
 /** Translates a lost chunk's live map to the rows that its replacement contains. */
-function translateLiveMap({ live, rows }: RowChunk, survivingRowMap: Uint8Array, survivingCount: number): Uint8Array {
+function translateLiveMap(
+  { live, rows }: RowChunk,
+  survivingRowMap: Uint8Array,
+  survivingCount: number,
+): Uint8Array {
   const bits = new Uint8Array(Math.ceil(survivingCount / 8));
   for (let row = 0, to = 0; row < rows && to < survivingCount; row++) {
     const bit = 1 << (row & 7);

@@ -99,7 +99,10 @@ export function measureLoss(
   lostChunks: ReadonlySet<string>,
   countRemaining: (chunk: RowChunk) => number = countLiveRows,
 ): Omit<Loss, 'keys' | 'names'> | undefined {
-  const remainingRows = withoutChunks(map, lostChunks).rowChunks.reduce((sum, chunk) => sum + countRemaining(chunk), 0);
+  const remainingRows = withoutChunks(map, lostChunks).rowChunks.reduce(
+    (sum, chunk) => sum + countRemaining(chunk),
+    0,
+  );
   const objects = [
     ...map.rowChunks.map(({ digest }) => digest),
     ...map.bucketChunks.map(({ digest }) => digest),

@@ -44,7 +44,8 @@ function decompressOptions(size: number): { maxOutputLength: number; chunkSize: 
 }
 
 function requireDecompressedSize(decompressed: Buffer, size: number): Buffer {
-  if (decompressed.length !== size) throw new RangeError(`decompressed to ${decompressed.length} bytes instead of ${size}`);
+  if (decompressed.length !== size)
+    throw new RangeError(`decompressed to ${decompressed.length} bytes instead of ${size}`);
   return decompressed;
 }
 

@@ -93,7 +93,8 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     },
     write(row, output, offset) {
       const i = order[row]!;
-      const at = offset + writeRevisionKey(output, offset, main[i]!, sub[i]!, (flags[i]! & ROW_TOMBSTONE) !== 0);
+      const at =
+        offset + writeRevisionKey(output, offset, main[i]!, sub[i]!, (flags[i]! & ROW_TOMBSTONE) !== 0);
       const value = valueOf(i);
       if (flags[i]! & ROW_RAW) {
         output.set(value, at);

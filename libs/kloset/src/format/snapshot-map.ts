@@ -89,7 +89,10 @@ export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly Need
 }
 
 /** @throws KlosetStoreError `object.malformed`, `store.newer-format`. */
-export function decodeSnapshotMap(plaintext: Uint8Array, neededObjects: readonly NeededObject[]): SnapshotMap {
+export function decodeSnapshotMap(
+  plaintext: Uint8Array,
+  neededObjects: readonly NeededObject[],
+): SnapshotMap {
   const reader = new ByteReader(plaintext, 'a snapshot record');
   const version = reader.u8();
   if (version < VERSION) throw reader.malformedError('its format version is invalid');

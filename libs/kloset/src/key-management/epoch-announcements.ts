@@ -94,7 +94,13 @@ export async function readAnnouncement(
   const name = epochName(epoch);
   try {
     return await readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) => {
-      const { epoch: signingEpoch, body } = verifySignedObject(before, undefined, announcementKind(epoch), bytes, name);
+      const { epoch: signingEpoch, body } = verifySignedObject(
+        before,
+        undefined,
+        announcementKind(epoch),
+        bytes,
+        name,
+      );
       const fields = signingEpoch === before.epoch ? parseAnnouncement(body) : undefined;
       return fields === undefined
         ? 'another'

@@ -390,9 +390,9 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const old = issueWriterCredential(test.bundle, 'prod');
     expect(await canWrite(legacyRing(old))).toBe(false);
     const maintenanceRing = legacyRing(issueMaintenanceCredential(test.bundle));
-    expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, maintenanceRing, warn))).toBe(
-      'key.ended',
-    );
+    expect(
+      await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, maintenanceRing, warn)),
+    ).toBe('key.ended');
     const store = { ...test.store, warn };
     const owner = await openOwnerKeys(store, ownerSecrets('alice'));
     await expect(requireNewestEpoch(test.store, owner)).resolves.toBeUndefined();

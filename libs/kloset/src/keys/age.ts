@@ -64,7 +64,9 @@ export async function checkRecipient(recipient: string): Promise<void> {
   }
   if (recipient.length > MAX_RECIPIENT_LENGTH || !/^age1(pq1)?[02-9ac-hj-np-z]+$/.test(recipient)) {
     const shownRecipient = recipient.length > 40 ? `${recipient.slice(0, 40)}…` : recipient;
-    throw badRecipientError(`${JSON.stringify(shownRecipient)} is not a native age recipient (age1… or age1pq1…)`);
+    throw badRecipientError(
+      `${JSON.stringify(shownRecipient)} is not a native age recipient (age1… or age1pq1…)`,
+    );
   }
   try {
     new Encrypter().addRecipient(recipient);

@@ -64,7 +64,10 @@ export function parseCredential(text: string, name: string): Credential {
   const [, kind, format, payload] = match;
   requireFormat(Number(format), `The key file ${name}`);
   const description = `The ${kind === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
-  const fields = parseFields(verifyAndExtractJson(Buffer.from(payload!, 'base64url'), description), description);
+  const fields = parseFields(
+    verifyAndExtractJson(Buffer.from(payload!, 'base64url'), description),
+    description,
+  );
   const credential = kind === 'WRITER' ? parseWriterCredential(fields) : parseMaintenanceCredential(fields);
   requireEpochs(credential, description);
   return credential;

@@ -159,7 +159,10 @@ describe('a rotation', () => {
       expect(await captureErrorCode(() => ring.keeperPublicKey(2))).toBe('key.epoch');
     }
     const context = contextIn(prod, 'table', 2);
-    const ciphertext = encryptMetadata({ key: ownerRing(rotated).metadataKey(prod, 2), context }, Buffer.of(1));
+    const ciphertext = encryptMetadata(
+      { key: ownerRing(rotated).metadataKey(prod, 2), context },
+      Buffer.of(1),
+    );
     const open = (): unknown => decryptMetadata({ key: writer.metadataKey(prod, 1), context }, ciphertext);
     expect(await captureErrorCode(open)).toBe('seal.does-not-open');
   });

@@ -49,7 +49,12 @@ function createFieldReader(value: unknown, description: string): Fields {
     },
     count(name) {
       const fieldValue = get(name);
-      if (typeof fieldValue !== 'number' || !Number.isSafeInteger(fieldValue) || fieldValue < 1 || fieldValue > 0xffffffff) {
+      if (
+        typeof fieldValue !== 'number' ||
+        !Number.isSafeInteger(fieldValue) ||
+        fieldValue < 1 ||
+        fieldValue > 0xffffffff
+      ) {
         throw unreadableKeyError(description, `"${name}" is not a number from 1 to 2^32 - 1`);
       }
       return fieldValue;

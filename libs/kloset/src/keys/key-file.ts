@@ -224,7 +224,9 @@ function noKeyFileOpensError(
   secrets: OwnerSecrets,
 ): KlosetStoreError {
   const errors = [...refusals.values()];
-  const errorAfterOpening = errors.find(({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code));
+  const errorAfterOpening = errors.find(
+    ({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code),
+  );
   if (errorAfterOpening !== undefined) return errorAfterOpening;
   const damaged = errors.filter(({ code }) => DAMAGED_CODES.has(code));
   if (damaged.length > 0 && damaged.length === errors.length) return damaged[0]!;

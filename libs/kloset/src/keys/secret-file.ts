@@ -61,8 +61,13 @@ export async function readSecretFile(
       await handle.close();
     }
   } catch (error) {
-    if (isNotFound(error) && mayBeSecret(file, options?.isPhrase === true)) throw possibleSecretError(description);
-    throw fileFailedError(`The ${description} ${file} cannot be read`, error, 'Check the path and the permissions.');
+    if (isNotFound(error) && mayBeSecret(file, options?.isPhrase === true))
+      throw possibleSecretError(description);
+    throw fileFailedError(
+      `The ${description} ${file} cannot be read`,
+      error,
+      'Check the path and the permissions.',
+    );
   }
   if (bytes.length > MAX_FILE_BYTES) throw unreadableFileError(file, description, 'it is larger than 1 MiB');
   const text = decodeText(bytes, options);

@@ -158,7 +158,9 @@ export async function readObjectsNeededByAnyVersion(
   ];
   let neededObjects: NeededObject[] | undefined;
   for (const readVersion of readings) {
-    const versionNeeds = await ignoreObjectError(readVersion().then((bytes) => parseSnapshotRecord(bytes, record).needs));
+    const versionNeeds = await ignoreObjectError(
+      readVersion().then((bytes) => parseSnapshotRecord(bytes, record).needs),
+    );
     if (versionNeeds !== undefined) neededObjects = [...(neededObjects ?? []), ...versionNeeds];
   }
   return neededObjects;

@@ -23,8 +23,13 @@ const [id, other] = ['20261124t193145123z-9f86d081', '20261124t193145123z-9f86d0
 
 describe('a marker', () => {
   it('is written with the maintenance key and can be read with any key of the cluster', async () => {
-    const maintenanceCluster = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
-    expect(await putMarker(maintenanceCluster, 'forgotten', id, { why: 'beyond 7 days' }, now)).toBe('created');
+    const maintenanceCluster = {
+      ...cluster,
+      ring: createCredentialRing(issueMaintenanceCredential(test.bundle)),
+    };
+    expect(await putMarker(maintenanceCluster, 'forgotten', id, { why: 'beyond 7 days' }, now)).toBe(
+      'created',
+    );
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle, 'prod')) };
     for (const reader of [cluster, maintenanceCluster, writer]) {
       expect(await readMarker(reader, 'forgotten', id)).toEqual({

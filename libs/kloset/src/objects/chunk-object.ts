@@ -104,7 +104,10 @@ export function checkChunkFitsMemory(bytes: Uint8Array, name: string): KlosetSto
   if (bytes.length < HEAD_BYTES) return undefined;
   const head = new DataView(bytes.buffer, bytes.byteOffset);
   const plainBytes = head.getUint32(HEADER_BYTES + 1, true) + head.getUint32(HEADER_BYTES + 9, true);
-  const maxBytes = Math.max(ALWAYS_ALLOWED_BYTES, Math.floor(getHeapStatistics().heap_size_limit * HEAP_SHARE));
+  const maxBytes = Math.max(
+    ALWAYS_ALLOWED_BYTES,
+    Math.floor(getHeapStatistics().heap_size_limit * HEAP_SHARE),
+  );
   if (plainBytes <= maxBytes) return undefined;
   return new KlosetStoreError(
     'object.too-large',

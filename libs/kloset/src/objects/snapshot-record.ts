@@ -66,7 +66,11 @@ export function encryptRecord(
       compressWithSize([plaintext]),
     );
   const encryptedSummary = encrypt('snapshot-summary', summary.id, encodeSummary(summary));
-  const encryptedMap = encrypt('snapshot-map', mapId(summary.id, list), encodeSnapshotMap(map, neededObjects));
+  const encryptedMap = encrypt(
+    'snapshot-map',
+    mapId(summary.id, list),
+    encodeSnapshotMap(map, neededObjects),
+  );
   const head = Buffer.alloc(HEAD_BYTES);
   head.set(encodeHeader('KLS', ring.epoch));
   [encryptedSummary, encryptedMap, list].forEach((part, i) =>

@@ -143,7 +143,10 @@ async function restoreAndReadRootFiles(
   const lostFiles = findLostRootFiles(copies, collectObjectNames(existing));
   const hasFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
   await writeBackRootFiles(store, hasFile ? lostFiles : withStoreFile(store, lostFiles), signal);
-  const files = new Map([...(await readIntactRootFiles(store.storage, existing, knownFiles, signal)), ...lostFiles]);
+  const files = new Map([
+    ...(await readIntactRootFiles(store.storage, existing, knownFiles, signal)),
+    ...lostFiles,
+  ]);
   warnIfNoKeyFile(store, [...files.keys()]);
   return files;
 }
@@ -201,7 +204,9 @@ export async function writeBackRootFiles(
       warn?.(`${name} is missing from the store and could not be restored: ${describeError(error)}`);
     }
   }
-  const restoredNames = restored.filter((name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined);
+  const restoredNames = restored.filter(
+    (name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined,
+  );
   if (restoredNames.length === 0) return;
   const removalHint = restoredNames.some((name) => parseObjectName(name).kind === 'key')
     ? ' To remove an owner on purpose, use `etcd-kloset keys remove`.'
@@ -339,7 +344,8 @@ async function readIntactRootFiles(
   let bytes = 0;
   const filesWithinLimit = listedFiles.filter(({ size }) => (bytes += size) <= MAX_BYTES);
   const contents = await mapConcurrently(filesWithinLimit, READ_CONCURRENCY, async ({ name }) => {
-    const fileBytes = knownFiles.get(name) ?? (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)));
+    const fileBytes =
+      knownFiles.get(name) ?? (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)));
     return fileBytes !== undefined && isIntactRootFile(name, fileBytes) ? ([[name, fileBytes]] as const) : [];
   });
   return new Map(contents.flat());

@@ -34,7 +34,8 @@ export async function collectObjectUses(
   for (const snapshot of snapshots) {
     const content = await readContent(snapshot);
     if (content === undefined) continue;
-    for (const { digest, size } of content.record.needs) if (neededDigests.has(digest)) sizes.set(digest, size);
+    for (const { digest, size } of content.record.needs)
+      if (neededDigests.has(digest)) sizes.set(digest, size);
     for (const { table, live: _, ...claim } of content.map.rowChunks) {
       if (neededDigests.has(claim.digest)) places.set(claim.digest, { table, section: claim.section });
       if (!neededDigests.has(table)) continue;

@@ -85,7 +85,8 @@ export async function findIntactCopy(
   if (cached !== undefined && isIntact(cluster, name, cached)) return { bytes: cached, place: 'cache' };
   if (isMissing) {
     const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes, signal });
-    if (intactVersion !== undefined && 'result' in intactVersion) return { bytes: intactVersion.result, place: 'older version' };
+    if (intactVersion !== undefined && 'result' in intactVersion)
+      return { bytes: intactVersion.result, place: 'older version' };
     isFrozen ||= intactVersion !== undefined;
   }
   return isFrozen ? 'frozen' : undefined;

@@ -87,7 +87,10 @@ export function lossAfterRepair(
   const unrebuiltChunks = new Set([...lostChunks].filter((digest) => !rebuilds.has(digest)));
   return measureLoss(summary, map, unrebuiltChunks, ({ digest, live, rows }) => {
     const recoveredRowMap = rebuilds.get(digest)?.held;
-    const remainingRowMap = recoveredRowMap === undefined ? live : (live?.map((byte, at) => byte & recoveredRowMap[at]!) ?? recoveredRowMap);
+    const remainingRowMap =
+      recoveredRowMap === undefined
+        ? live
+        : (live?.map((byte, at) => byte & recoveredRowMap[at]!) ?? recoveredRowMap);
     return countLiveRows({ live: remainingRowMap, rows });
   });
 }

@@ -97,7 +97,9 @@ export async function planRepair(
       ),
       options,
     );
-    const repairsSegments = clusterPlan.steps.some(({ object }) => parseObjectName(object).kind === 'followed');
+    const repairsSegments = clusterPlan.steps.some(
+      ({ object }) => parseObjectName(object).kind === 'followed',
+    );
     steps.push(...clusterPlan.steps, ...(await planHoleRepairs(cluster, options, repairsSegments)));
     unrepairedDamage.push(...clusterPlan.left);
     // Keep the damage notes if any object was frozen, because it could not be verified.
@@ -174,7 +176,9 @@ async function planClusterRepair(
   const affected =
     replacements.size > 0
       ? listing.snapshots
-      : [...new Set([...neededProblems.flatMap(({ neededBy }) => neededBy), ...incompleteMarkers.keys()])].sort();
+      : [
+          ...new Set([...neededProblems.flatMap(({ neededBy }) => neededBy), ...incompleteMarkers.keys()]),
+        ].sort();
   const fullReplacements = new Map([...replacements].filter(([digest]) => !partial.has(digest)));
   const readContent = (snapshot: string): Promise<SnapshotContent | undefined> =>
     readWithReplacements(cluster, snapshot, fullReplacements);

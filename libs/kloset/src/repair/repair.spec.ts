@@ -186,10 +186,13 @@ describe('a lost chunk without a copy', () => {
       Buffer.from(key).toString(),
     );
     expect(names.sort()).toEqual([0, 1, 2, 3, 4].map((pod) => `/registry/pods/${pod}`));
-    const maintenanceCluster = { ...first.cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
-    expect(JSON.stringify(await readMarker(maintenanceCluster, 'incomplete', first.summary.id))).not.toContain(
-      'registry',
-    );
+    const maintenanceCluster = {
+      ...first.cluster,
+      ring: createCredentialRing(issueMaintenanceCredential(test.bundle)),
+    };
+    expect(
+      JSON.stringify(await readMarker(maintenanceCluster, 'incomplete', first.summary.id)),
+    ).not.toContain('registry');
     expect(await captureErrorCode(() => decryptLostKeys(maintenanceCluster, first.summary.id, loss))).toBe(
       'key.needs-owner',
     );

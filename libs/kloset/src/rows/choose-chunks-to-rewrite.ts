@@ -85,7 +85,11 @@ export function chunksToRewrite(
  * @param sizes the item sizes. Items of at least `fullSize` bytes are never merged
  * @returns the indexes of the items to merge
  */
-export function chooseIndexesForSizeTieredMerge(sizes: readonly number[], fullSize: number, fan = 8): number[] {
+export function chooseIndexesForSizeTieredMerge(
+  sizes: readonly number[],
+  fullSize: number,
+  fan = 8,
+): number[] {
   const tiers = new Map<number, number[]>();
   sizes.forEach((size, i) => {
     if (size >= fullSize) return;

@@ -239,7 +239,8 @@ export class MinHeap<T> {
     for (;;) {
       let childIndex = at * 2 + 1;
       if (childIndex >= items.length) break;
-      if (childIndex + 1 < items.length && this.#precedes(items[childIndex + 1]!, items[childIndex]!)) childIndex++;
+      if (childIndex + 1 < items.length && this.#precedes(items[childIndex + 1]!, items[childIndex]!))
+        childIndex++;
       if (!this.#precedes(items[childIndex]!, item)) break;
       items[at] = items[childIndex]!;
       at = childIndex;

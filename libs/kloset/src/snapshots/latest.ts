@@ -86,7 +86,8 @@ async function latestByTime(
   const past = ids.slice(0, firstInFuture);
   const last = past.at(-1);
   const isLater =
-    last !== undefined && (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), readDated));
+    last !== undefined &&
+    (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), readDated));
   const clockWarning = `snapshot ${top} is dated in the future, so a clock was wrong`;
   return isLater
     ? { id: last, doubt: `${clockWarning}: the latest snapshot is ${last}, which came after it` }
@@ -114,7 +115,11 @@ async function chooseLatestPastDatedSnapshot(
   if (newest?.etcd.clusterId === undefined || newest.copiedFrom !== undefined) return { id };
   if (newest.parent === before) return { id };
   const previousSnapshot = await readDated(before);
-  if (previousSnapshot?.parent === id && previousSnapshot.source === 'cluster' && previousSnapshot.copiedFrom === undefined) {
+  if (
+    previousSnapshot?.parent === id &&
+    previousSnapshot.source === 'cluster' &&
+    previousSnapshot.copiedFrom === undefined
+  ) {
     // A slow backup may choose its parent after a later backup has finished. Within a timeline, the revision shows that.
     const isSameTimeline =
       isSameEtcdCluster(previousSnapshot, newest) &&
@@ -185,7 +190,8 @@ export function sortByCreation<S extends Pick<SnapshotSummary, 'id' | 'revision'
   if (first === undefined) return snapshots;
   const earlierSnapshots = snapshots.slice(0, -misdated.length);
   const parent = earlierSnapshots.findIndex(({ id }) => id === first.parent);
-  const place = parent === -1 ? earlierSnapshots.findLastIndex(({ revision }) => revision <= first.revision) : parent;
+  const place =
+    parent === -1 ? earlierSnapshots.findLastIndex(({ revision }) => revision <= first.revision) : parent;
   // The latest snapshot stays last, whatever its revision.
   const at = Math.min(place + 1, earlierSnapshots.length - 1);
   return [...earlierSnapshots.slice(0, at), ...misdated, ...earlierSnapshots.slice(at)];

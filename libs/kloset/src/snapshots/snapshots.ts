@@ -124,7 +124,9 @@ export async function readForgottenIds(
 ): Promise<ReadonlySet<string>> {
   const listedIds = new Set(snapshots);
   const forgottenIds = markers.forgotten.filter((id) => listedIds.has(id));
-  return forgottenIds.length === 0 ? new Set() : new Set((await readMarkers(cluster, 'forgotten', forgottenIds)).keys());
+  return forgottenIds.length === 0
+    ? new Set()
+    : new Set((await readMarkers(cluster, 'forgotten', forgottenIds)).keys());
 }
 
 /** The latest snapshot of a cluster. `content` is set if its record was read during the search. */
@@ -162,7 +164,8 @@ export async function findLatestSnapshot(
   const timely = await dropLateSnapshots(ids, checkLateArrival);
   const latest = await chooseLatestSnapshot({
     ids: timely.ids,
-    read: async (id) => (timely.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined),
+    read: async (id) =>
+      timely.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined,
     // Some backends need write permission to read their clock, so fall back to the local clock.
     now: () => cluster.store.storage.now().catch(() => new Date()),
   });
@@ -315,7 +318,10 @@ export async function findSnapshot(
     });
   }
   const exactMatches = candidates.filter(({ id }) => id === reference.toLowerCase());
-  const matches = exactMatches.length > 0 ? exactMatches : candidates.filter(({ id }) => id.startsWith(reference.toLowerCase()));
+  const matches =
+    exactMatches.length > 0
+      ? exactMatches
+      : candidates.filter(({ id }) => id.startsWith(reference.toLowerCase()));
   if (matches.length === 0) {
     throw new KlosetStoreError(
       'snapshot.not-found',

@@ -72,6 +72,8 @@ describe('a bucket lifecycle rule', () => {
   });
 
   it('may archive chunks if the store URL already selects a cold class', async () => {
-    expect(await listRuleWarnings({ ...FREEZES, prefix: `${CLUSTER}chunks/`, afterDays: 1 }, 'GLACIER')).toEqual([]);
+    expect(
+      await listRuleWarnings({ ...FREEZES, prefix: `${CLUSTER}chunks/`, afterDays: 1 }, 'GLACIER'),
+    ).toEqual([]);
   });
 });

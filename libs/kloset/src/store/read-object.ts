@@ -244,7 +244,9 @@ function selectVersionsToTry(newestFirst: readonly ObjectVersion[], maxBytes: nu
   const oldest = olderVersions.slice(-TRIED_FROM_EACH_END).reverse();
   return [
     ...oldest,
-    ...olderVersions.slice(0, Math.max(0, olderVersions.length - oldest.length)).slice(0, TRIED_FROM_EACH_END),
+    ...olderVersions
+      .slice(0, Math.max(0, olderVersions.length - oldest.length))
+      .slice(0, TRIED_FROM_EACH_END),
   ];
 }
 

@@ -51,16 +51,25 @@ export async function findOldMembers(
   const newest =
     snapshot &&
     (await findNewestSnapshot(snapshot.cluster, ({ etcd: { members } }) =>
-      members.some((member) => knownMembers.length === 0 || knownMembers.some((knownMember) => isSameMember(knownMember, member))),
+      members.some(
+        (member) =>
+          knownMembers.length === 0 || knownMembers.some((knownMember) => isSameMember(knownMember, member)),
+      ),
     ));
-  const backupMembers = newest?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
+  const backupMembers =
+    newest?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
   // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
   // Otherwise the database was created from scratch, and the snapshot is used.
   const isLater =
     typeof data !== 'string' &&
     backupMembers.some(({ id }) => inDatabase.some((databaseMember) => databaseMember.id === id)) &&
     data.writtenAt.getTime() > Date.parse(newest?.time ?? '');
-  const allMembers = [...liveMembers, ...knownMembers, ...backupMembers, ...(before === undefined ? [] : listJournalMembers(before))];
+  const allMembers = [
+    ...liveMembers,
+    ...knownMembers,
+    ...backupMembers,
+    ...(before === undefined ? [] : listJournalMembers(before)),
+  ];
   const namedMembers = allMembers.filter(({ name }) => name !== '');
   // A voter never becomes a learner again, and a database may have missed the promotion: any source that says "voter" is right.
   const voterIds = new Set(allMembers.filter(({ learner }) => !learner).map(({ id }) => id));
@@ -68,7 +77,8 @@ export async function findOldMembers(
   const withKnownNames = (members: readonly KnownMember[]): readonly KnownMember[] =>
     members.map((member) => ({
       ...member,
-      name: member.name || (namedMembers.find((namedMember) => isSameMember(namedMember, member))?.name ?? ''),
+      name:
+        member.name || (namedMembers.find((namedMember) => isSameMember(namedMember, member))?.name ?? ''),
       learner: member.learner && !voterIds.has(member.id),
     }));
   return {
@@ -85,7 +95,9 @@ export async function findOldMembers(
 export async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
   const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
   // A file has no raft log that could correct a stale learner flag, and leaving a voter out is worse than promoting a learner.
-  return members.every(({ name }) => name !== '') ? members.map((member) => ({ ...member, learner: false })) : [];
+  return members.every(({ name }) => name !== '')
+    ? members.map((member) => ({ ...member, learner: false }))
+    : [];
 }
 
 function listJournalMembers(journal: Journal): readonly KnownMember[] {
@@ -111,7 +123,9 @@ export function chooseNewMembers(
 ): InitialCluster {
   const { name } = host;
   const voters = memberLists
-    .map((members) => members.filter((member) => !member.learner && member.name !== '' && member.peerUrls.length > 0))
+    .map((members) =>
+      members.filter((member) => !member.learner && member.name !== '' && member.peerUrls.length > 0),
+    )
     .find((members) => members.some((member) => member.name === name));
   const before = voters?.find((voter) => voter.name === name);
   // This host's address may have changed.
@@ -150,7 +164,9 @@ export function listExcludedMembers(
     name: memberName,
     peerUrls: urls,
   }));
-  return allMembers.filter((member) => !remainingMembers.some((remainingMember) => isSameMember(remainingMember, member)));
+  return allMembers.filter(
+    (member) => !remainingMembers.some((remainingMember) => isSameMember(remainingMember, member)),
+  );
 }
 
 /** With SSH, the new cluster consists of the hosts that were reached. @throws UsageError */
@@ -221,6 +237,8 @@ export async function requireMembersStopped(
 
 export function uniqueMembers(members: readonly KnownMember[]): readonly KnownMember[] {
   return members
-    .filter((member, at) => !members.slice(0, at).some((earlierMember) => isSameMember(earlierMember, member)))
+    .filter(
+      (member, at) => !members.slice(0, at).some((earlierMember) => isSameMember(earlierMember, member)),
+    )
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

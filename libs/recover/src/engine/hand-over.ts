@@ -82,7 +82,9 @@ export async function handOverToDistribution(
     needs: procedure.needs,
     withoutBackup: procedure.withoutBackup,
   };
-  const neededFiles = procedure.needs.map((requirement) => `The restore also needs ${requirement.path}: ${requirement.what}.`);
+  const neededFiles = procedure.needs.map(
+    (requirement) => `The restore also needs ${requirement.path}: ${requirement.what}.`,
+  );
 
   if (host !== undefined && !session.isLocal) {
     const next = [describeCopyStep(session, host, point, procedure), ...procedure.commands];

@@ -37,7 +37,11 @@ export function inspectMembers(
 ): Promise<MemberHost[]> {
   const existing = hosts.flatMap(({ member }) => member ?? []);
   const vacantAddresses = (snapshot?.summary.etcd.members ?? [])
-    .filter((oldMember) => oldMember.peerUrls.length > 0 && !existing.some((existingMember) => isSameMember(existingMember, oldMember)))
+    .filter(
+      (oldMember) =>
+        oldMember.peerUrls.length > 0 &&
+        !existing.some((existingMember) => isSameMember(existingMember, oldMember)),
+    )
     .map(({ peerUrls }) => parsePeerAddress(peerUrls));
   const isCompared = session.isLocal && session.options.recoveryPlan === undefined;
   return runOnAll(session, hosts, async (host): Promise<MemberHost> => {
@@ -166,7 +170,9 @@ export function formatHosts(
 function formatLocalHost({ member, state: { cluster } }: MemberHost, data: string): string {
   const { name, peerUrls, version, kind, configuredIn, dataDir } = member;
   const members = cluster?.members ?? [];
-  const silentMembers = members.filter(({ status }) => status === undefined).map((member) => member.name || member.id);
+  const silentMembers = members
+    .filter(({ status }) => status === undefined)
+    .map((member) => member.name || member.id);
   const answers =
     `${members.length - silentMembers.length} of ${plural(members.length, 'member')} answer` +
     `${silentMembers.length === 0 ? '' : ` (no answer from ${silentMembers.join(', ')})`}; ${cluster?.quorum === true ? 'it is serving' : 'there is no quorum'}`;

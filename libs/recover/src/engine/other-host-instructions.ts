@@ -91,7 +91,10 @@ export function describeUnmanagedClients({
  * Whether the members that are not yet recovered can still be a quorum of the old cluster when the new
  * cluster reaches its own.
  */
-function canOldClusterKeepQuorum(oldMembers: readonly KnownMember[], members: RecoveryPlan['members']): boolean {
+function canOldClusterKeepQuorum(
+  oldMembers: readonly KnownMember[],
+  members: RecoveryPlan['members'],
+): boolean {
   const voters = oldMembers.filter(({ learner }) => !learner);
   const remainingVoterCount = voters.filter(({ name }) => members.has(name)).length;
   const newMemberCount = members.size - remainingVoterCount;

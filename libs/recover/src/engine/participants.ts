@@ -22,7 +22,11 @@ export function runStepOnAll(
   participants: readonly Participant[],
   runStep: RunStep,
 ): Promise<unknown> {
-  return runOnAll(session, participants, async (participant) => (participant.journal = await runStep(participant)));
+  return runOnAll(
+    session,
+    participants,
+    async (participant) => (participant.journal = await runStep(participant)),
+  );
 }
 
 /** The time after which a member with etcd's default settings gives up on a peer that does not answer. */
@@ -54,7 +58,10 @@ export function updateJournals(
   change: (journal: Journal) => Partial<Journal> = () => ({}),
 ): Promise<unknown> {
   return runOnAll(session, participants, async (participant) => {
-    participant.journal = await participant.run.writeJournal({ ...participant.journal, ...change(participant.journal) });
+    participant.journal = await participant.run.writeJournal({
+      ...participant.journal,
+      ...change(participant.journal),
+    });
     participant.hasJournal = true;
   });
 }

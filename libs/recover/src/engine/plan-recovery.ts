@@ -312,7 +312,8 @@ async function requireAllHostsOrConsent(
   members: InitialCluster,
   unreachable: Hosts['unreachable'],
 ): Promise<void> {
-  const listExcluded = (oldMembers: readonly KnownMember[]) => listExcludedMembers(oldMembers, members, first.journal.host);
+  const listExcluded = (oldMembers: readonly KnownMember[]) =>
+    listExcludedMembers(oldMembers, members, first.journal.host);
   await requireMembersStopped(first, listExcluded(all), unreachable);
   const missingVoters = listExcluded(last.filter(({ learner }) => !learner))
     .map(formatMemberName)

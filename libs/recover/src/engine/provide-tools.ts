@@ -94,7 +94,8 @@ async function installFirstWorking(
     return await target.run.identifyTool(await first!.install());
   } catch (error) {
     // A program from another machine may be built for another platform.
-    if (otherCandidates.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.')) throw error;
+    if (otherCandidates.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.'))
+      throw error;
     session.report.warn(error.message);
     return installFirstWorking(session, target, otherCandidates);
   }

@@ -75,11 +75,14 @@ async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
     throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoing.name}`);
   }
   const interruptedJournal = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
-  if (interruptedJournal === undefined) return withOpenStore(session, (sessionWithStore) => beginRecovery(sessionWithStore, connected));
+  if (interruptedJournal === undefined)
+    return withOpenStore(session, (sessionWithStore) => beginRecovery(sessionWithStore, connected));
   adviseOnRecoveryFailure(session, listJournalHolders(hosts, interruptedJournal));
   const resume = async (current: Session): Promise<0 | 1> =>
     runRecovery(current, await resumeRecovery(current, connected, interruptedJournal));
-  return needsStoreToResume(session, hosts, interruptedJournal) ? withOpenStore(session, resume) : resume(session);
+  return needsStoreToResume(session, hosts, interruptedJournal)
+    ? withOpenStore(session, resume)
+    : resume(session);
 }
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {

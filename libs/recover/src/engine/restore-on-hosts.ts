@@ -53,7 +53,10 @@ export async function restoreSnapshotOnHosts(
     prediction.catch(() => undefined);
   });
   const predicted = await prediction;
-  await updateJournals(session, pendingParticipants, ({ done }) => ({ ...predicted, done: [...done, 'restore'] }));
+  await updateJournals(session, pendingParticipants, ({ done }) => ({
+    ...predicted,
+    done: [...done, 'restore'],
+  }));
 }
 
 /**

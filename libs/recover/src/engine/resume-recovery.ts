@@ -27,7 +27,11 @@ export function listJournalHolders(hosts: readonly Host[], { id }: Journal): Par
 }
 
 /** The step `files` is the last one that reads the store. After it, the store is opened only to compare the command with the journal. */
-export function needsStoreToResume(session: Session, hosts: readonly Host[], interruptedJournal: Journal): boolean {
+export function needsStoreToResume(
+  session: Session,
+  hosts: readonly Host[],
+  interruptedJournal: Journal,
+): boolean {
   const { store } = session.options;
   if (needsSnapshot(hosts, interruptedJournal)) return true;
   if (store === undefined) return false;
@@ -80,10 +84,13 @@ export async function resumeRecovery(
   const conflictingHost = hosts.find(({ journal }) =>
     journal?.id === foundJournal.id ? journal.state === 'undone' : journal?.state === 'under way',
   );
-  if (conflictingHost !== undefined) throw cannotResumeError(`${conflictingHost.name} has since undone it or begun another one`);
+  if (conflictingHost !== undefined)
+    throw cannotResumeError(`${conflictingHost.name} has since undone it or begun another one`);
 
   const plan =
-    planText !== undefined && needsSnapshot(hosts, foundJournal) ? parseJournalPlan(interruptedJournal) : undefined;
+    planText !== undefined && needsSnapshot(hosts, foundJournal)
+      ? parseJournalPlan(interruptedJournal)
+      : undefined;
   const point =
     plan &&
     (await assessRestorePoint(session, await openPlannedPoint(session, plan), {
@@ -224,7 +231,9 @@ async function findDifference(session: Session, journal: Journal): Promise<strin
     ['--restore-manifests', options.restoreManifests, choices.restoresManifests ?? false],
   ] as const;
   const [flag] =
-    recordedOptions.find(([, givenValue, recordedValue]) => givenValue !== undefined && givenValue !== recordedValue) ?? [];
+    recordedOptions.find(
+      ([, givenValue, recordedValue]) => givenValue !== undefined && givenValue !== recordedValue,
+    ) ?? [];
   return flag && `began with another value of ${flag}`;
 }
 

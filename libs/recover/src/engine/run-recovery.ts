@@ -186,7 +186,8 @@ function listNextSteps(
   const { host, alarms = [], isServing } = journal;
   const waitingMembers = listWaitingMembers(session, journal);
   const hasReplacedHosts =
-    excluded.length > 0 && recovery.participants.some((participant) => participant.journal.newHost !== undefined);
+    excluded.length > 0 &&
+    recovery.participants.some((participant) => participant.journal.newHost !== undefined);
   const excludedNames = excluded.map((member) => member.name).filter((memberName) => memberName !== '');
   return [
     ...(waitingMembers.length === 0 ? [] : listStepsForOtherHosts(planFile!, waitingMembers, journal)),
@@ -204,7 +205,9 @@ function listNextSteps(
           `If the old hosts are gone for good, remove their nodes: kubectl delete node ${excludedNames.join(' ')}`,
         ]
       : []),
-    ...(waitingMembers.length > 0 ? [] : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
+    ...(waitingMembers.length > 0
+      ? []
+      : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
     ...(journal.nextSteps ?? []),
     `To undo the recovery: ${suggestForSameHosts(session, { undo: true })}`,
     `When the cluster has worked for some days, delete the old data in ${oldDataFolder(journal)}${session.isLocal ? '' : ' on each host'}.`,

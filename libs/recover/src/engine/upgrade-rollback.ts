@@ -152,7 +152,8 @@ function findObstacle(
   filesVersion: string | undefined,
 ): string | undefined {
   const nonKubeadmHost = hosts.find(({ member }) => member.kind !== 'kubeadm');
-  if (nonKubeadmHost !== undefined) return `${nonKubeadmHost.name} does not run etcd as a static pod of kubeadm`;
+  if (nonKubeadmHost !== undefined)
+    return `${nonKubeadmHost.name} does not run etcd as a static pod of kubeadm`;
   if (set?.origin === undefined || filesVersion === undefined)
     return 'no snapshot up to the restore point has the manifests of a kubeadm host attached';
   return filesVersion === version

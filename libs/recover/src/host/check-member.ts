@@ -143,8 +143,11 @@ async function verifyServingMember(
     if (expected !== undefined && ownMember !== undefined)
       await compareWithSnapshot(client, ownMember, expected, context);
     // A member has client URLs only once it has started.
-    const started = listedMembers.filter(({ name, clientUrls }) => name !== host.name && clientUrls.length > 0);
-    if (ownMember !== undefined && started.length > 0) await compareWithOtherMembers(client, ownMember, started, context);
+    const started = listedMembers.filter(
+      ({ name, clientUrls }) => name !== host.name && clientUrls.length > 0,
+    );
+    if (ownMember !== undefined && started.length > 0)
+      await compareWithOtherMembers(client, ownMember, started, context);
     const remainingAlarms = await disarmRestoredAlarms(client, listedMembers, alarms, context.report);
     return { before: started.map(({ name }) => name), isServing: true, alarms: remainingAlarms };
   } finally {

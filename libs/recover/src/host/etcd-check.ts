@@ -69,7 +69,9 @@ export async function compareMembers(
     return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
   }
   const ownMember = voters.find(({ name }) => name === ownName);
-  const outsider = [ownName, ...otherNames].find((memberName) => !voters.some(({ name }) => name === memberName));
+  const outsider = [ownName, ...otherNames].find(
+    (memberName) => !voters.some(({ name }) => name === memberName),
+  );
   if (ownMember === undefined || outsider !== undefined)
     return failedCheck(`${outsider!} is not a voting member`, 'See `etcdctl member list`.');
   const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];

@@ -58,7 +58,9 @@ export async function stopEtcdAndControlPlane({
     if (runningProcesses.length > 0)
       await terminateStaticPodProcesses(files, heldManifests, Date.now() > start + ETCD_GRACE_MS);
     const users = await describeProcessesUsing(files, await listDatabaseFiles(files, member));
-    runningProcesses = [...new Set([...users, ...(await describeProcessesStartedFrom(files, heldManifests))])];
+    runningProcesses = [
+      ...new Set([...users, ...(await describeProcessesStartedFrom(files, heldManifests))]),
+    ];
     if (runningProcesses.length > 0) report?.waitingFor(`${runningProcesses.join(', ')} must stop`);
     return runningProcesses.length === 0;
   };

@@ -176,7 +176,8 @@ function createRecoveryOperations(context: HostContext) {
       return writeJournal(files, { ...journal, done: [...journal.done, 'files'] });
     },
     /** Restores files on a host that has no journal, or none yet. */
-    restoreFiles: (attachedFiles: readonly AttachedFile[]) => restoreAttachedFiles(context, attachedFiles, undefined),
+    restoreFiles: (attachedFiles: readonly AttachedFile[]) =>
+      restoreAttachedFiles(context, attachedFiles, undefined),
     listRestoredFiles: (recovery: string | undefined) => Promise.resolve(listRestoredFiles(files, recovery)),
     removeRestoredFiles: () => removeRestoredFiles(context, undefined),
     runRecoveryStep: (request: StepRequest<RecoveryStep>) => runRecoveryStep(context, request),

@@ -64,7 +64,13 @@ export async function inspectHost(
   if (!('searched' in foundMember))
     return { ...facts, member: foundMember, role: 'member', searched: [], cause: undefined };
   const cause = await explainMissingMember(files, options);
-  return { ...facts, member: undefined, role: await findRole(context), searched: foundMember.searched, cause };
+  return {
+    ...facts,
+    member: undefined,
+    role: await findRole(context),
+    searched: foundMember.searched,
+    cause,
+  };
 }
 
 async function findRole({ files, signal }: HostContext): Promise<HostFacts['role']> {

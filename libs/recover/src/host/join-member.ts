@@ -125,7 +125,9 @@ export function addLearner(
   joining: RecoverableMember,
 ): Promise<string> {
   return runMembershipChange(context, via, async (client) => {
-    for (const staleMember of (await client.members()).filter((listedMember) => isSameMember(listedMember, joining)))
+    for (const staleMember of (await client.members()).filter((listedMember) =>
+      isSameMember(listedMember, joining),
+    ))
       await client.removeMember(staleMember);
     await client.addLearner(joining.peerUrls);
     const members = await client.members();

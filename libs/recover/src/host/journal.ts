@@ -188,7 +188,9 @@ export function findJournalRevision(journal: Journal | undefined): number {
   return Math.max(
     journal.choices.highestRevision ?? 0,
     journal.servedRevision ?? 0,
-    ...[plan, journal.undoPlan].map((recoveryPlan) => (recoveryPlan === undefined ? 0 : recoveryPlan.revision + recoveryPlan.bumpRevision)),
+    ...[plan, journal.undoPlan].map((recoveryPlan) =>
+      recoveryPlan === undefined ? 0 : recoveryPlan.revision + recoveryPlan.bumpRevision,
+    ),
   );
 }
 

@@ -41,7 +41,9 @@ export function withDataInSubfolder(member: RecoverableMember, name: string): Re
   return {
     ...member,
     dataDir: movedDataDir,
-    walDir: relativeWalDir.startsWith('..') ? path.join(walDir, name) : path.join(movedDataDir, relativeWalDir),
+    walDir: relativeWalDir.startsWith('..')
+      ? path.join(walDir, name)
+      : path.join(movedDataDir, relativeWalDir),
   };
 }
 

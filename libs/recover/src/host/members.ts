@@ -12,7 +12,9 @@ export async function findRunningMembers(
   const answers = await Promise.all(
     members.map(({ peerUrls }) => fetchPeerCluster(peerUrls, resolveTlsPaths(files, tls))),
   );
-  return members.filter((member, at) => answers[at]?.members.some((listedMember) => isSameMember(listedMember, member)));
+  return members.filter((member, at) =>
+    answers[at]?.members.some((listedMember) => isSameMember(listedMember, member)),
+  );
 }
 
 export function formatMemberName({ name, peerUrls, id }: KnownMember): string {

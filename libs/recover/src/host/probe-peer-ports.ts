@@ -102,5 +102,7 @@ export function parsePeerAddress(peerUrls: readonly string[]): string {
 }
 
 export function listOwnAddresses(): string[] {
-  return Object.values(networkInterfaces()).flatMap((addresses) => addresses?.map(({ address }) => address) ?? []);
+  return Object.values(networkInterfaces()).flatMap(
+    (addresses) => addresses?.map(({ address }) => address) ?? [],
+  );
 }

@@ -40,9 +40,9 @@ export function selectAttachments(
       name: file.name.replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`),
     }));
   }
-  return (areFromMemberHost(attachedFiles, member) ? attachedFiles : selectSharedHostFiles(attachedFiles)).filter(
-    ({ name }) => !MANIFESTS.test(name),
-  );
+  return (
+    areFromMemberHost(attachedFiles, member) ? attachedFiles : selectSharedHostFiles(attachedFiles)
+  ).filter(({ name }) => !MANIFESTS.test(name));
 }
 
 /**
@@ -76,7 +76,8 @@ export async function restoreAttachedFiles(
   };
   await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
   const restoredFiles = await restoreHostFiles(missing, root);
-  if (restoredFiles.length > 0) context.report.note(`restored ${plural(restoredFiles.length, 'attached file')}`);
+  if (restoredFiles.length > 0)
+    context.report.note(`restored ${plural(restoredFiles.length, 'attached file')}`);
 }
 
 /**

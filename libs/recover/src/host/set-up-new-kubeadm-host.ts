@@ -85,7 +85,10 @@ export function adaptFilesToNewHost(
           ? { ...file, bytes: replaceNameAndAddress(file.bytes) }
           : file,
       ),
-    setup: { ...next, certSans: certSans.filter((san) => san !== oldIdentity.name && san !== oldIdentity.address) },
+    setup: {
+      ...next,
+      certSans: certSans.filter((san) => san !== oldIdentity.name && san !== oldIdentity.address),
+    },
   };
 }
 

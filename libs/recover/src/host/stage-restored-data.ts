@@ -48,7 +48,11 @@ async function prepareRestoreFolders(
   const [dataDir, walDir] = folders.map((folder) => path.join(folder, name));
   for (const folder of folders) await removePartialRestore(folder, name);
   const nestedWalDir = findNestedWalDir(files, member);
-  return { dataDir: dataDir!, walDir: walDir ?? (nestedWalDir && path.join(dataDir!, nestedWalDir)), name: member.name };
+  return {
+    dataDir: dataDir!,
+    walDir: walDir ?? (nestedWalDir && path.join(dataDir!, nestedWalDir)),
+    name: member.name,
+  };
 }
 
 /**
@@ -57,8 +61,13 @@ async function prepareRestoreFolders(
  */
 function findNestedWalDir(files: HostFiles, { dataDir, walDir }: RecoverableMember): string | undefined {
   if (walDir === undefined) return undefined;
-  const relativeWalDir = path.relative(resolveHostPath(files, dataDir).here, resolveHostPath(files, walDir).here);
-  return relativeWalDir.startsWith('..') || relativeWalDir === path.join('member', 'wal') ? undefined : relativeWalDir;
+  const relativeWalDir = path.relative(
+    resolveHostPath(files, dataDir).here,
+    resolveHostPath(files, walDir).here,
+  );
+  return relativeWalDir.startsWith('..') || relativeWalDir === path.join('member', 'wal')
+    ? undefined
+    : relativeWalDir;
 }
 
 function withFolderOwner(plan: FileRestorePlan, { owner }: RecoverableMember): FileRestorePlan {

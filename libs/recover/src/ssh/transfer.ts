@@ -39,7 +39,9 @@ export function createFileOperations(): FileOperations {
     async writeBlock({ offset, block }) {
       const bytes = await decompress(block);
       for (let copiedBytes = 0; copiedBytes < bytes.length;) {
-        copiedBytes += (await incoming!.handle.write(bytes, copiedBytes, bytes.length - copiedBytes, offset + copiedBytes)).bytesWritten;
+        copiedBytes += (
+          await incoming!.handle.write(bytes, copiedBytes, bytes.length - copiedBytes, offset + copiedBytes)
+        ).bytesWritten;
       }
     },
     async endFile() {

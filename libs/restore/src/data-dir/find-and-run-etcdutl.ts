@@ -25,7 +25,10 @@ const ETCDUTL_ONLY = { major: 3, minor: 6 };
  * @param givenPath a path or a name. By default PATH is searched for etcdutl, then for etcdctl.
  * @throws SnapshotOperationError `restore.no-etcdutl`, `restore.etcdutl-failed`
  */
-export async function findRestoreTool(givenPath: string | undefined, signal?: AbortSignal): Promise<RestoreTool> {
+export async function findRestoreTool(
+  givenPath: string | undefined,
+  signal?: AbortSignal,
+): Promise<RestoreTool> {
   if (givenPath !== undefined) {
     const programPath = await findProgram(givenPath);
     if (programPath === undefined) throw noToolError(`there is no program ${givenPath}`);
@@ -174,7 +177,12 @@ function extractErrorLine({ stdout, stderr }: { stdout: string; stderr: string }
   return lines.findLast((line) => line.startsWith('Error: ')) ?? lines.at(-1) ?? '';
 }
 
-function toolFailedError(problem: string, details: string, words: string, cause?: unknown): SnapshotOperationError {
+function toolFailedError(
+  problem: string,
+  details: string,
+  words: string,
+  cause?: unknown,
+): SnapshotOperationError {
   const isDiskFull = /no space left on device/i.test(words);
   return new SnapshotOperationError(
     isDiskFull ? 'restore.output-full' : 'restore.etcdutl-failed',

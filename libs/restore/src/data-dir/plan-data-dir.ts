@@ -99,7 +99,8 @@ export async function planFileRestore(
 ): Promise<FileRestorePlan> {
   const { initialClusterToken, bumpRevision } = options;
   const foldersAndTool = await findFoldersAndTool(options);
-  if (bumpRevision > 0 && !foldersAndTool.tool.canBumpRevision) throw cannotBumpError(foldersAndTool.tool, false);
+  if (bumpRevision > 0 && !foldersAndTool.tool.canBumpRevision)
+    throw cannotBumpError(foldersAndTool.tool, false);
   return { ...foldersAndTool, ...resolveMember(options), initialClusterToken, bumpRevision };
 }
 
@@ -213,7 +214,8 @@ function resolveMember(
   }
   const memberName = name ?? [...initialCluster.keys()][0]!;
   const urls = initialCluster.get(memberName);
-  if (urls === undefined) throw badMemberError(`there is no ${JSON.stringify(memberName)} in --initial-cluster`);
+  if (urls === undefined)
+    throw badMemberError(`there is no ${JSON.stringify(memberName)} in --initial-cluster`);
   if (peerUrls !== undefined && [...peerUrls].sort().join() !== [...urls].sort().join()) {
     throw badMemberError(
       `--initial-advertise-peer-urls is ${peerUrls.join(',')}, but --initial-cluster has ${urls.join(',')} for ${memberName}`,

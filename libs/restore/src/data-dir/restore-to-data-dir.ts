@@ -71,7 +71,8 @@ export async function restoreFileToDataDir(
     observer.note?.(`${tool.program} ${tool.version} is creating the data directory`);
     const separateWalDir = walDir?.within === undefined ? walDir : undefined;
     const stage = await trackForCleanup(createStagingFolder(dataDir));
-    const logStage = separateWalDir === undefined ? stage : await trackForCleanup(createStagingFolder(separateWalDir));
+    const logStage =
+      separateWalDir === undefined ? stage : await trackForCleanup(createStagingFolder(separateWalDir));
     await withOpenFolder(stage, (place) =>
       withOpenFolder(logStage, async (logPlace) => {
         const staged = path.join(place, 'data');
@@ -84,7 +85,9 @@ export async function restoreFileToDataDir(
         await runTool(tool.path, args, observer.signal);
         // Install the log first, because an etcd that finds a database without one would start a new log.
         const takeLogBack =
-          separateWalDir === undefined || log === undefined ? undefined : await moveStagedIntoTarget(separateWalDir, log);
+          separateWalDir === undefined || log === undefined
+            ? undefined
+            : await moveStagedIntoTarget(separateWalDir, log);
         try {
           await moveStagedIntoTarget(dataDir, staged, separateWalDir?.path);
         } catch (error) {

@@ -47,7 +47,9 @@ export async function resolveTargetFolder(
     const { uid, gid } = await stat(folder);
     // Keep a symbolic link to an empty folder, and fill its target.
     const realFolder = await realpath(folder);
-    const entries = (await readdir(realFolder)).filter((entry) => path.join(realFolder, entry) !== realSiblingPath);
+    const entries = (await readdir(realFolder)).filter(
+      (entry) => path.join(realFolder, entry) !== realSiblingPath,
+    );
     if (entries.every(isIgnorableEntry)) return { path: realFolder, exists: true, owner: { uid, gid } };
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
@@ -160,7 +162,8 @@ export async function createWorkFolder(
   const parentFolder = path.dirname(folder);
   if (!exists) return createPrivateFolder(parentFolder);
   const parentFreeBytes = await freeBytes(parentFolder);
-  if (parentFreeBytes < bytes && parentFreeBytes < (await freeBytes(folder))) return createPrivateFolder(folder);
+  if (parentFreeBytes < bytes && parentFreeBytes < (await freeBytes(folder)))
+    return createPrivateFolder(folder);
   try {
     return await createPrivateFolder(parentFolder);
   } catch (error) {

@@ -92,7 +92,10 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
   // stops.
   const stopping = isK3s
     ? 'systemctl stop k3s'
-    : shellCommand([...(dataDirFlags.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]), 'rke2-killall.sh']);
+    : shellCommand([
+        ...(dataDirFlags.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]),
+        'rke2-killall.sh',
+      ]);
   const stop = ([THIS_SERVER, OTHER_SERVERS] as const).map((where): HandoverStep => ({
     title: where === THIS_SERVER ? 'Stop the server' : 'Stop the other servers',
     on: where === THIS_SERVER ? 'first' : 'others',

@@ -101,7 +101,8 @@ function listRecoveryHosts({ etcd }: SnapshotSummary, chosenHost: string | undef
   const first =
     chosenHost === undefined
       ? (hosts.find(({ id }) => id === etcd.memberId) ?? hosts[0])
-      : (hosts.find(({ name, address }) => name === chosenHost || address === chosenHost) ?? newHost(chosenHost));
+      : (hosts.find(({ name, address }) => name === chosenHost || address === chosenHost) ??
+        newHost(chosenHost));
   return first === undefined ? [] : [first, ...hosts.filter((host) => host !== first)];
 }
 
@@ -246,7 +247,11 @@ function inPlaceProcedures(
 }
 
 /** The procedure for an etcd that is started by neither a systemd unit nor a static pod. */
-function dataDirProcedure(commands: Commands, preparation: readonly Step[], hosts: readonly RecoveryHost[]): Way {
+function dataDirProcedure(
+  commands: Commands,
+  preparation: readonly Step[],
+  hosts: readonly RecoveryHost[],
+): Way {
   return {
     name: 'folder',
     title: 'Into a data directory',

@@ -39,7 +39,9 @@ export function estimateThaw(
 ): ThawEstimate {
   const frozenChunks = plan.cold.filter(({ state }) => state === 'frozen');
   const { bytes } = totalAmount(frozenChunks);
-  const times = frozenChunks.map(({ storageClass }) => typicalRetrievalTime(storageClass, parameters.tier, bytes));
+  const times = frozenChunks.map(({ storageClass }) =>
+    typicalRetrievalTime(storageClass, parameters.tier, bytes),
+  );
   const refusedBy = new Set(
     frozenChunks.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
   );
@@ -53,7 +55,9 @@ export function estimateThaw(
     bytes,
     usual: usualTime,
     cost:
-      refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, requestedChunks, parameters, prices),
+      refusedBy.size > 0 || prices === undefined
+        ? undefined
+        : computeCost(plan, requestedChunks, parameters, prices),
   };
 }
 

@@ -123,7 +123,8 @@ export async function planThaw(
   const { storage } = store;
   const { cold } = storage;
   const isListed =
-    wantedChunks === 'all' || (wantedChunks.size > 0 && (cold !== undefined || [...wantedChunks.values()].includes(undefined)));
+    wantedChunks === 'all' ||
+    (wantedChunks.size > 0 && (cold !== undefined || [...wantedChunks.values()].includes(undefined)));
   const listedObjects = new Map<string, ObjectInfo>();
   if (isListed) {
     for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal }))

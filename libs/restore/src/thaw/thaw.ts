@@ -129,7 +129,13 @@ export async function waitUntilThawed(
   let waitingChunks: ColdChunk[] = plan.cold.filter(({ state }) => state !== 'thawed');
   const reportProgress = (): void => {
     const readyAmount = totalAmount(readyChunks);
-    progress?.({ stage: 'thaw', objects: readyAmount.objects, of: objects, bytes: readyAmount.bytes, expected });
+    progress?.({
+      stage: 'thaw',
+      objects: readyAmount.objects,
+      of: objects,
+      bytes: readyAmount.bytes,
+      expected,
+    });
   };
   reportProgress();
   for (let pause = firstPauseMs; ; pause = Math.min(longestPauseMs, pause * 1.5)) {

@@ -18,7 +18,10 @@ export class ArchiveFiles {
   /** @param otherFiles the snapshot's other attachments */
   constructor(otherFiles: readonly AttachmentFile[]) {
     this.#names = new Set(otherFiles.map(({ name }) => name));
-    this.#freeBytes = otherFiles.reduce((freeBytes, { bytes }) => freeBytes - bytes.length, MAX_ATTACHED_BYTES);
+    this.#freeBytes = otherFiles.reduce(
+      (freeBytes, { bytes }) => freeBytes - bytes.length,
+      MAX_ATTACHED_BYTES,
+    );
   }
 
   /** Reads `parts` only if the file can be attached. */

@@ -52,7 +52,8 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
     );
   }
   for (const otherEntry of entries)
-    if (otherEntry !== entry) await otherFiles.add(entryName(otherEntry), otherEntry.uncompressedSize, readZipEntry(zip, otherEntry));
+    if (otherEntry !== entry)
+      await otherFiles.add(entryName(otherEntry), otherEntry.uncompressedSize, readZipEntry(zip, otherEntry));
   return {
     name: entryName(entry),
     // A zip time without a zone is in the creator's local time, which is normally UTC on a server.

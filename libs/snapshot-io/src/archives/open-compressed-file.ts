@@ -72,7 +72,13 @@ export async function openPackedFile(
     if (packing === 'zip') {
       if (regular === undefined) throw zipFromPipeError(file);
       const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, otherFiles);
-      return { ...sharedFields, ...entry, packing, entry: name, parts: () => withImportErrors(file, parts()) };
+      return {
+        ...sharedFields,
+        ...entry,
+        packing,
+        entry: name,
+        parts: () => withImportErrors(file, parts()),
+      };
     }
     const decompressed = await peekFirstBytes(decompressParts(raw, packing), TAR_HEAD_BYTES);
     if (decompressed.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {

@@ -145,7 +145,9 @@ export class RowChunks<Opened, Decoded> {
       .sort(
         (a, b) => chunks[a]!.firstMain - chunks[b]!.firstMain || chunks[a]!.firstSub - chunks[b]!.firstSub,
       );
-    this.#rowsLeft = Uint32Array.from(chunks, ({ live, rows }) => (live === undefined ? rows : countBits(live)));
+    this.#rowsLeft = Uint32Array.from(chunks, ({ live, rows }) =>
+      live === undefined ? rows : countBits(live),
+    );
     for (const [chunk, { digest }] of chunks.entries())
       if (decodedChunks?.has(digest) === true) this.#decoded.set(chunk, decodedChunks.get(digest)!);
     this.#openAhead();

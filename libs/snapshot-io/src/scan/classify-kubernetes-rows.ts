@@ -77,8 +77,10 @@ export class KubernetesRows {
     const fields = this.#fields;
     const knownPrefix = this.#matchPrefix(bytes, keyStart, keyEnd);
     if (knownPrefix === undefined && !mayBeKubernetesValue(bytes, keyEnd, end)) return this.#undecided;
-    if (!parseCanonicalKeyValue(bytes, valueStart, end, fields)) return knownPrefix?.plainClass ?? this.#undecided;
-    const matchedPrefix = knownPrefix ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, fields);
+    if (!parseCanonicalKeyValue(bytes, valueStart, end, fields))
+      return knownPrefix?.plainClass ?? this.#undecided;
+    const matchedPrefix =
+      knownPrefix ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, fields);
     if (matchedPrefix === undefined) return this.#undecided;
     if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return matchedPrefix.plainClass;
     const path = { start: keyStart + matchedPrefix.bytes.length, end: keyEnd };

@@ -42,5 +42,7 @@ function readRawRowKey(rows: DecodedRows, row: number): Uint8Array {
   const value = rows.value(row);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   // A decoded snapshot contains only valid KeyValue messages, so the fallback should never apply.
-  return findUserKey(value, 0, value.length, keyBounds) ? value.subarray(keyBounds.keyStart, keyBounds.keyEnd) : NO_KEY;
+  return findUserKey(value, 0, value.length, keyBounds)
+    ? value.subarray(keyBounds.keyStart, keyBounds.keyEnd)
+    : NO_KEY;
 }

@@ -77,7 +77,9 @@ const insteadOf = snapshotId.optional().meta({
     'Present if two different clusters seem to have been backed up under this name. It is the id of the other cluster’s last snapshot. `latest` is then refused.',
 });
 
-export const snapshotSchema = z.object({ ...sharedFields, alarms, insteadOf, copies }).meta({ id: 'Snapshot' });
+export const snapshotSchema = z
+  .object({ ...sharedFields, alarms, insteadOf, copies })
+  .meta({ id: 'Snapshot' });
 type CopiedSnapshotView = z.infer<typeof snapshotSchema>;
 /** A snapshot as its own store describes it, without the state of its copies. */
 export type SnapshotView = Omit<CopiedSnapshotView, 'copies'>;
