@@ -53,7 +53,7 @@ const PARTS: readonly Part[] = [
     },
     values: {
       persistence: SHARED,
-      storeKeeper: { enabled: true },
+      maintenance: { enabled: true },
       drillWorker: { enabled: true },
       follower: { enabled: true },
     },

@@ -29,7 +29,7 @@ image:
   pullSecrets: []
 
 # With a recipient, a job creates the store and the Secrets of the services, unless they exist. It never changes an existing
-# store or Secret. A recipient also turns on redis, storeKeeper and follower, unless you set their `enabled` yourself.
+# store or Secret. A recipient also turns on redis, maintenance and follower, unless you set their `enabled` yourself.
 setup:
   # The public recipient of the store's owner, from `etcd-kloset keys generate`. For several owners, one per line.
   # recipient: age1…
@@ -118,13 +118,14 @@ config:
     host: '::'
     port: 9464
 
-# The names of Secrets, each with the keys that it holds. `setup` creates those for writerKey, keeperKey, apiKeys, definitions
-# and the chart's Redis. Without `setup`, create them as docs/services/kustomize.md describes.
+# The names of Secrets, each with the keys that it holds. `setup` creates those for writerKey, maintenanceKey, apiKeys,
+# definitions and the chart's Redis. Without `setup`, create them as docs/services/kustomize.md describes.
 writerKey:
   # writer.key, from `etcd-kloset keys writer`.
   existingSecret: etcd-kloset-writer-key
+# Set this as `maintenanceKey`, which overrides the default under its former name.
 keeperKey:
-  # keeper.key, the maintenance key from `etcd-kloset keys keeper`. Used by storeKeeper.
+  # keeper.key, from `etcd-kloset keys maintenance`. Used by the maintenance worker.
   existingSecret: etcd-kloset-keeper-key
 ownerKey:
   # identity.txt, the owner key. Used by drillWorker. It decrypts every backup, and the chart never creates it.
@@ -300,7 +301,8 @@ storageWriter:
   autoscaling: { minReplicas: 2, maxReplicas: 10, scaleDownSeconds: 120, jobs: { puts: 16, copies: 4 } }
 
 # The maintenance worker applies retention, prunes and checks stores.
-# Without `setup`, also set config.stores.NAME.keeperKeyFile: /etc/etcd-kloset/keeper/keeper.key
+# Without `setup`, also set config.stores.NAME.maintenanceKeyFile: /etc/etcd-kloset/keeper/keeper.key
+# Set these values under `maintenance`, such as maintenance.enabled. They override the defaults under its former name.
 storeKeeper:
   # Default: true with `setup`, otherwise false.
   # enabled: true

@@ -8,7 +8,7 @@ stores:
     url: /var/lib/etcd-kloset/store
     writerKeyFile: /etc/etcd-kloset/keys/writer.key
     # Only store-keeper mounts the maintenance key.
-    keeperKeyFile: /etc/etcd-kloset/keeper/keeper.key
+    maintenanceKeyFile: /etc/etcd-kloset/keeper/keeper.key
     # Only the drill worker (profile `drill`) mounts the owner key, and the API with downloads.yml.
     identityFile: /etc/etcd-kloset/owner/identity.txt
     # Without a retention policy, all snapshots are kept.

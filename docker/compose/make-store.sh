@@ -39,7 +39,7 @@ if [ -n "${SIGNING:-}" ] && [ ! -e "$KEYS/signing.key.pub" ]; then
 fi
 if [ -n "${KEEPER:-}" ]; then
   if [ ! -e "$KEEPER/keeper.key" ]; then
-    etcd-kloset keys keeper --store "$STORE" --identity-file "$OWNER/identity.txt" --output "$KEEPER/keeper.key"
+    etcd-kloset keys maintenance --store "$STORE" --identity-file "$OWNER/identity.txt" --output "$KEEPER/keeper.key"
   fi
   if [ -e "$KEYS/signing.key.pub" ]; then
     cp "$KEYS/signing.key.pub" "$KEEPER/signing.key.pub"

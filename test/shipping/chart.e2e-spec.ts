@@ -234,7 +234,7 @@ await describeWith(
 
     it('adds the optional workers on request, each with only its own key', async () => {
       const on = { enabled: true };
-      const wanted = { storeKeeper: on, drillWorker: on, follower: on };
+      const wanted = { maintenance: on, drillWorker: on, follower: on };
       const objects = parseAllDocuments(await helmTemplate(wanted)).map((each) => each.toJS() as KubeObject);
       expect(await validateObjects(objects)).toEqual([]);
       const keysOf = Object.fromEntries(
@@ -276,7 +276,7 @@ await describeWith(
       const rendered = await helmTemplate({
         config,
         follower: { enabled: true },
-        storeKeeper: { enabled: true },
+        maintenance: { enabled: true },
       });
       const withKey = rendered.split('---\n').filter((each) => each.includes('key: credentials.key'));
       expect(withKey.map((each) => (parse(each) as KubeObject).metadata.name).sort()).toEqual([

@@ -218,6 +218,15 @@ describe('the keys of a store', () => {
     }
   });
 
+  it.each(['maintenance', 'keeper'])('for maintenance are created by `keys %s`', async (command) => {
+    const file = at(`from-${command}.key`);
+    const owner = [...store(), '--identity-file', at('bob.key')];
+    expect(await program.json(['keys', command, ...owner, '--output', file])).toMatchObject({
+      role: 'keeper',
+    });
+    expect(await program.run(['prune', ...store(), '--key-file', file])).toMatchObject({ code: 0 });
+  });
+
   it('cause a warning if other users can read them', async () => {
     writeFileSync(at('open'), readFileSync(at('writer')), { mode: 0o644 });
     const ended = await program.run(['snapshots', ...store(), '--writer-key-file', at('open')]);
@@ -268,7 +277,7 @@ describe('the keys of a store', () => {
         expect([refused.code, refused.stderr]).toEqual([
           1,
           expect.stringMatching(
-            /keys of this store were rotated[\s\S]*nothing was changed[\s\S]*keys keeper/,
+            /keys of this store were rotated[\s\S]*nothing was changed[\s\S]*keys maintenance/,
           ),
         ]);
       }

@@ -215,7 +215,7 @@ await describeWith(requireEtcd(), 'the output of the program', () => {
       [['etcd-kloset', 'st'], ['status']],
       [
         ['etcd-kloset', 'keys', ''],
-        ['generate', 'list', 'add', 'remove', 'rotate', 'writer', 'keeper', '--help'],
+        ['generate', 'list', 'add', 'remove', 'rotate', 'writer', 'maintenance', '--help'],
       ],
       [['etcd-kloset', 'keys', 'writer', '--cl'], ['--cluster']],
       [

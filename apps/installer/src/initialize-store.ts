@@ -122,7 +122,7 @@ function keysMissingError(storage: Storage, names: readonly string[], staleJourn
     `The store ${storage.url} exists already, and these Secrets with its keys are missing: ${names.join(', ')}.`,
     {
       advice:
-        'Only an owner can issue keys for an existing store. Run `etcd-kloset keys writer` and `etcd-kloset keys keeper`, ' +
+        'Only an owner can issue keys for an existing store. Run `etcd-kloset keys writer` and `etcd-kloset keys maintenance`, ' +
         `and create the Secrets from writer.key and keeper.key.${cleanUp}`,
     },
   );

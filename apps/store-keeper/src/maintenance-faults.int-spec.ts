@@ -154,7 +154,7 @@ await describeWith(
       const config = configurationFrom({
         redis: { url: redis.url, allowNoPersistence: true },
         stores: {
-          main: { url: minio.url(bucket), keeperKeyFile: file('keeper'), retention: { keepLast: 1 } },
+          main: { url: minio.url(bucket), maintenanceKeyFile: file('keeper'), retention: { keepLast: 1 } },
         },
         definitions: { publicKeyFile: file('api.pub') },
       });

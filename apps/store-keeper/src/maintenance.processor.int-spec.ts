@@ -85,10 +85,10 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     const config = configurationFrom({
       redis: { url: server.url, allowNoPersistence: true },
       stores: {
-        main: { url: at('main'), keeperKeyFile: at('keeper'), ...main },
+        main: { url: at('main'), maintenanceKeyFile: at('keeper'), ...main },
         offsite: {
           url: at('offsite'),
-          keeperKeyFile: at('keeper'),
+          maintenanceKeyFile: at('keeper'),
           maintenance: { paused: true },
           ...offsite,
         },

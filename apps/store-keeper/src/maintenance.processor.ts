@@ -69,12 +69,14 @@ export class MaintenanceProcessor extends QueueProcessor {
 
   protected start(): Worker[] {
     const { config, log, stop, stores } = this.boot;
-    const served = (config.workers.keeper.stores ?? stores.names)
+    const served = (config.workers.maintenance.stores ?? stores.names)
       .map((name) => stores.config(name))
-      .filter((store) => (store.keeperKeyFile ?? store.identityFile ?? store.passphraseFile) !== undefined);
+      .filter(
+        (store) => (store.maintenanceKeyFile ?? store.identityFile ?? store.passphraseFile) !== undefined,
+      );
     if (served.length === 0) {
       log.warn('No store is maintained, because none has a maintenance key in the configuration.', {
-        advice: 'Create one with `etcd-kloset keys keeper`, and set stores.NAME.keeperKeyFile.',
+        advice: 'Create one with `etcd-kloset keys maintenance`, and set stores.NAME.maintenanceKeyFile.',
       });
     }
     const scheduler = keepRunning(
@@ -114,7 +116,7 @@ export class MaintenanceProcessor extends QueueProcessor {
       this.#withoutKey.add(store.name);
       log.warn('A store is neither pruned nor checked, because its key file is missing.', {
         store: store.name,
-        advice: `Mount the file that stores.${store.name}.keeperKeyFile names.`,
+        advice: `Mount the file that stores.${store.name}.maintenanceKeyFile names.`,
       });
     }
   }

@@ -15,7 +15,7 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- $reachesStores := not (has .service (list "chunk-worker" "controller")) }}
 {{- $needsStoreCredentials := include "etcd-kloset.needsStoreCredentials" . }}
 {{- $isAllInOne := and $all.allInOne.enabled (eq .service "api") }}
-{{- $hasKeeperKey := or (eq .service "store-keeper") (and $isAllInOne $all.storeKeeper.enabled) }}
+{{- $hasMaintenanceKey := or (eq .service "store-keeper") (and $isAllInOne $all.maintenance.enabled) }}
 {{- $hasOwnerKey := or (eq .service "drill-worker") (and $isAllInOne $all.drillWorker.enabled) (and (eq .service "api") $all.ownerKey.mountInApi) }}
 {{- $hasNodeCertificates := and $all.kubeadm.enabled $readsClusters }}
 {{- $collectsHostFiles := and $all.kubeadm.enabled $all.kubeadm.hostFolders (or $isAllInOne (eq .service "snapshot-worker")) }}
@@ -152,7 +152,7 @@ spec:
             {{- if $collectsHostFiles }}
             - { name: host-files, mountPath: /etc/etcd-kloset/host-files, readOnly: true }
             {{- end }}
-            {{- if $hasKeeperKey }}
+            {{- if $hasMaintenanceKey }}
             - { name: keeper, mountPath: /etc/etcd-kloset/keeper, readOnly: true }
             {{- end }}
             {{- if $hasOwnerKey }}
@@ -214,8 +214,8 @@ spec:
         {{- if $collectsHostFiles }}
         {{- include "etcd-kloset.hostFilesVolumes" . | nindent 8 }}
         {{- end }}
-        {{- if $hasKeeperKey }}
-        - { name: keeper, secret: { secretName: {{ $all.keeperKey.existingSecret }}, defaultMode: 288 } }
+        {{- if $hasMaintenanceKey }}
+        - { name: keeper, secret: { secretName: {{ $all.maintenanceKey.existingSecret }}, defaultMode: 288 } }
         {{- end }}
         {{- if $hasOwnerKey }}
         - { name: owner, secret: { secretName: {{ $all.ownerKey.existingSecret }}, defaultMode: 288 } }

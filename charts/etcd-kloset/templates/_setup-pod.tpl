@@ -36,7 +36,7 @@ spec:
         - --api-keys-secret={{ $all.apiKeys.existingSecret }}
         - --definitions-secret={{ $all.definitions.existingSecret }}
         - --writer-secret={{ $all.writerKey.existingSecret }}
-        - --keeper-secret={{ $all.keeperKey.existingSecret }}
+        - --keeper-secret={{ $all.maintenanceKey.existingSecret }}
         - --journal-secret={{ $fullname }}-setup-journal
       {{- with include "etcd-kloset.optionalEnv" . }}
       env:

@@ -78,7 +78,7 @@
 
 WARNING: With this config.limits.drain, a pod can need {{ $shutdown }} seconds to stop. Raise or remove terminationGracePeriodSeconds.
 {{- end }}
-{{- $pods := $all.allInOne.enabled | default false | ternary (list "allInOne") (list "api" "snapshotWorker" "chunkWorker" "storageWriter" "storeKeeper" "drillWorker" "follower") }}
+{{- $pods := $all.allInOne.enabled | default false | ternary (list "allInOne") (list "api" "snapshotWorker" "chunkWorker" "storageWriter" "maintenance" "drillWorker" "follower") }}
 {{- range $key := $pods }}
 {{- $values := get $all $key }}
 {{- $volumes := include "etcd-kloset.volumeMebibytes" (dict "root" $ "service" (kebabcase $key) "values" $values) | int }}

@@ -35,7 +35,7 @@ rules:
   - apiGroups: ['']
     resources: [secrets]
     resourceNames:
-      {{- range list "redis" "apiKeys" "definitions" "writerKey" "keeperKey" }}
+      {{- range list "redis" "apiKeys" "definitions" "writerKey" "maintenanceKey" }}
       - {{ (index $.Values .).existingSecret }}
       {{- end }}
     verbs: [get]

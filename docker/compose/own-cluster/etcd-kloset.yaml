@@ -7,7 +7,7 @@ stores:
   main:
     url: '${STORE}'
     writerKeyFile: /etc/etcd-kloset/keys/writer.key
-    keeperKeyFile: /etc/etcd-kloset/keeper/keeper.key
+    maintenanceKeyFile: /etc/etcd-kloset/keeper/keeper.key
     # Only the drill worker (profile `drill`) mounts the owner key, and the API with downloads.yml.
     identityFile: /etc/etcd-kloset/owner/identity.txt
 

@@ -21,7 +21,7 @@ export interface ShippedDeployment {
 }
 
 const OPTIONAL_KEYS = {
-  keeperKeyFile: '/etc/etcd-kloset/keeper/keeper.key',
+  maintenanceKeyFile: '/etc/etcd-kloset/keeper/keeper.key',
   identityFile: '/etc/etcd-kloset/owner/identity.txt',
 };
 const DEFINITIONS = {
@@ -55,7 +55,7 @@ export async function composeDeployment(): Promise<ShippedDeployment> {
 
 export async function chartDeployment(): Promise<ShippedDeployment> {
   const on = { enabled: true };
-  return kubernetesDeployment(await helmTemplate({ storeKeeper: on, drillWorker: on, follower: on }));
+  return kubernetesDeployment(await helmTemplate({ maintenance: on, drillWorker: on, follower: on }));
 }
 
 /** @param folder for the user's own kustomization */

@@ -98,7 +98,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
           overlap === undefined
             ? 'The old writer and maintenance keys are no longer valid.'
             : `The old writer and maintenance keys are valid until ${begins}.`,
-          'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys keeper`.',
+          'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`.',
           ...(remainingOwners?.shutOut ?? []).map(
             (name) => `${name} is revoked and cannot decrypt new backups.`,
           ),

@@ -12,7 +12,7 @@ import { definitionsKey, definitionsSign } from './sign-cluster-definitions.ts';
 import { follow } from './follow.ts';
 import { forget, pin, prune, unpin } from './forget.ts';
 import { init } from './init.ts';
-import { keysAdd, keysKeeper, keysList, keysRemove, keysRotate, keysWriter } from './keys.ts';
+import { keysAdd, keysMaintenance, keysList, keysRemove, keysRotate, keysWriter } from './keys.ts';
 import { keysGenerate } from './keys-generate.ts';
 import { locksExtend, locksList } from './object-locks.ts';
 import { exportCommand } from './export.ts';
@@ -38,7 +38,7 @@ export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>
   'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, moments],
   'Maintain the store': [
     ...[status, check, repair, copy, forget, prune, pin],
-    ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysKeeper],
+    ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
     ...[locksList, locksExtend],
   ],
   Services: [configCheck, testWebhook, apiKey, definitionsKey, definitionsSign],
@@ -59,6 +59,7 @@ export const allCommands: readonly CommandDefinition[] = [
   unpin,
   stats,
   defineDeprecatedAlias('moments', moments),
+  defineDeprecatedAlias('keys keeper', keysMaintenance),
   defineDeprecatedAlias('config check', configCheck),
   defineDeprecatedAlias('api-key', apiKey),
   defineDeprecatedAlias('definitions key', definitionsKey),

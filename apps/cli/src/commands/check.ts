@@ -55,7 +55,7 @@ chooses the part to read from the date and expects one run per day.`,
     { what: 'without a key', line: 'check --store /srv/backups/etcd' },
     {
       what: 'run daily, to read the whole store once a month',
-      line: 'check --store /srv/backups/etcd --read-all-within 30d --key-file keeper.key',
+      line: 'check --store /srv/backups/etcd --read-all-within 30d --key-file maintenance.key',
     },
     {
       what: 'the most thorough check',

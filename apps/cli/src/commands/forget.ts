@@ -85,11 +85,11 @@ than its schedule explains. The exit code is then 1. Needs a maintenance key or 
   examples: [
     {
       what: 'preview a retention policy for hourly backups',
-      line: 'forget --store /srv/backups/etcd --key-file keeper.key --keep-hourly 48 --keep-daily 14 --keep-monthly 12 --dry-run',
+      line: 'forget --store /srv/backups/etcd --key-file maintenance.key --keep-hourly 48 --keep-daily 14 --keep-monthly 12 --dry-run',
     },
     {
       what: 'once a day',
-      line: 'forget --store /srv/backups/etcd --key-file keeper.key --keep-hourly 48 --keep-daily 14 --keep-monthly 12 --prune',
+      line: 'forget --store /srv/backups/etcd --key-file maintenance.key --keep-hourly 48 --keep-daily 14 --keep-monthly 12 --prune',
     },
   ],
   load: async () => (await import('../actions/forget.ts')).forget,
@@ -115,7 +115,7 @@ exit code is 1 if a problem in the store prevents further deletion. Needs a main
 key.`,
   arguments: [],
   options: pruneOptions,
-  examples: [{ what: 'once a day', line: 'prune --store /srv/backups/etcd --key-file keeper.key' }],
+  examples: [{ what: 'once a day', line: 'prune --store /srv/backups/etcd --key-file maintenance.key' }],
   load: async () => (await import('../actions/prune.ts')).prune,
 });
 
@@ -139,11 +139,11 @@ export const pin = defineCommand({
   examples: [
     {
       what: 'keep the state before an upgrade',
-      line: 'pin latest --store /srv/backups/etcd --cluster prod --key-file keeper.key --until 2028-01-31',
+      line: 'pin latest --store /srv/backups/etcd --cluster prod --key-file maintenance.key --until 2028-01-31',
     },
     {
       what: 'remove the pin',
-      line: 'pin 20260601t02 --undo --store /srv/backups/etcd --key-file keeper.key',
+      line: 'pin 20260601t02 --undo --store /srv/backups/etcd --key-file maintenance.key',
     },
   ],
   load: async () => (await import('../actions/pin.ts')).pin,
@@ -158,7 +158,7 @@ export const unpin = defineCommand({
   arguments: [{ name: 'SNAPSHOT', about: 'a snapshot id or an id prefix', completes: 'nothing' }],
   options: unpinOptions,
   examples: [
-    { what: 'by its id', line: 'unpin 20260601t02 --store /srv/backups/etcd --key-file keeper.key' },
+    { what: 'by its id', line: 'unpin 20260601t02 --store /srv/backups/etcd --key-file maintenance.key' },
   ],
   load: async () => (await import('../actions/pin.ts')).unpin,
 });

@@ -167,22 +167,22 @@ export const keysWriter = defineCommand({
       line: 'keys writer --store /srv/backups/etcd --cluster prod --key-file me.key --output prod-writer.key',
     },
   ],
-  load: async () => (await import('../actions/keys-writer-and-keeper.ts')).createWriterKey,
+  load: async () => (await import('../actions/keys-writer-and-maintenance.ts')).createWriterKey,
 });
 
-export const keysKeeperOptions = { ...storeOption, ...credentialOptions } as const;
+export const keysMaintenanceOptions = { ...storeOption, ...credentialOptions } as const;
 
-export const keysKeeper = defineCommand({
-  name: 'keys keeper',
+export const keysMaintenance = defineCommand({
+  name: 'keys maintenance',
   about: 'create a maintenance key, which can list, forget and prune but cannot decrypt or back up',
   details: 'Install it on the machine that applies retention, preferably not one that takes backups.',
   arguments: [],
-  options: keysKeeperOptions,
+  options: keysMaintenanceOptions,
   examples: [
     {
       what: 'for the machine that prunes',
-      line: 'keys keeper --store /srv/backups/etcd --key-file me.key --output keeper.key',
+      line: 'keys maintenance --store /srv/backups/etcd --key-file me.key --output maintenance.key',
     },
   ],
-  load: async () => (await import('../actions/keys-writer-and-keeper.ts')).createMaintenanceKey,
+  load: async () => (await import('../actions/keys-writer-and-maintenance.ts')).createMaintenanceKey,
 });

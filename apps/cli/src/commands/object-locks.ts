@@ -24,7 +24,7 @@ The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
   examples: [
     {
       what: 'for one cluster',
-      line: 'locks list --store s3://backups/etcd --cluster prod --key-file keeper.key',
+      line: 'locks list --store s3://backups/etcd --cluster prod --key-file maintenance.key',
     },
   ],
   load: async () => (await import('../actions/object-locks.ts')).locksList,
@@ -56,11 +56,11 @@ s3:PutObjectRetention. The exit code is 1 if an object could not be locked or is
   examples: [
     {
       what: 'once a day',
-      line: 'locks extend --store s3://backups/etcd?lock=compliance:30d --key-file keeper.key',
+      line: 'locks extend --store s3://backups/etcd?lock=compliance:30d --key-file maintenance.key',
     },
     {
       what: 'for a year',
-      line: 'locks extend --store s3://backups/etcd --days 365 --key-file keeper.key',
+      line: 'locks extend --store s3://backups/etcd --days 365 --key-file maintenance.key',
     },
   ],
   load: async () => (await import('../actions/object-locks.ts')).locksExtend,

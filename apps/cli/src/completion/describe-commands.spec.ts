@@ -23,7 +23,7 @@ describe('describeCommands', () => {
       'remove',
       'rotate',
       'writer',
-      'keeper',
+      'maintenance',
     ]);
   });
 

@@ -87,7 +87,7 @@ export const keyOptions = {
     completes: 'file',
     hidden: true,
   }),
-  keeperKeyFile: value('FILE', 'a key that can list, forget and prune (see `keys keeper`)', undefined, {
+  keeperKeyFile: value('FILE', 'a key that can list, forget and prune (see `keys maintenance`)', undefined, {
     completes: 'file',
     hidden: true,
   }),

@@ -15,12 +15,12 @@ it('the types of suggestCommand are up to date (if not, run `npx node apps/cli/s
   expect(readFileSync(COMMAND_TYPES, 'utf8')).toBe(await generateCommandTypes());
 });
 
-/** Users' scripts rely on these fields. An alias runs the same code as its command, and is covered by it. */
+/** Users' scripts rely on these fields. An alias has the output of its command. */
 it('the --json output of every command has all fields that were released', () => {
   const lines = allCommands
     .filter(({ options }) => 'json' in options)
-    .flatMap(({ name }) =>
-      (outputs.get(name) ?? []).flatMap(({ shape }) =>
+    .flatMap(({ name, replacedBy = name }) =>
+      (outputs.get(name) ?? outputs.get(replacedBy) ?? []).flatMap(({ shape }) =>
         listFieldPaths(shape).map((field) => `${name} ${field}`),
       ),
     );

@@ -40,7 +40,7 @@ const ADVICE: Readonly<Record<KeyPurpose, string>> = {
   read: 'Give any key of the store with --key-file, or --passphrase-file.',
   backup:
     'Give a writer key (see `etcd-kloset keys writer`) or the owner key with --key-file, or --passphrase-file.',
-  keep: 'Give a maintenance key (see `etcd-kloset keys keeper`) or the owner key with --key-file, or --passphrase-file.',
+  keep: 'Give a maintenance key (see `etcd-kloset keys maintenance`) or the owner key with --key-file, or --passphrase-file.',
   decrypt: 'Give the owner key with --key-file or --passphrase-file.',
 };
 

@@ -38,7 +38,7 @@ export interface CommandArguments {
   'keys remove': readonly [string];
   'keys rotate': readonly [];
   'keys writer': readonly [];
-  'keys keeper': readonly [];
+  'keys maintenance': readonly [];
   'locks list': readonly [];
   'locks extend': readonly [];
   'services check': readonly [string?];
@@ -174,7 +174,7 @@ export interface CommandOptions {
     & Flags<'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'output' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
-  'keys keeper':
+  'keys maintenance':
     & Flags<'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'output' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;

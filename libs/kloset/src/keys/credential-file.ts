@@ -213,6 +213,6 @@ function wrongKindError(name: string, line: string): KlosetStoreError {
     isIdentity
       ? `${name} is an owner's age identity file, but a writer or maintenance key is needed here.`
       : `${name} is not an etcd-kloset writer or maintenance key.`,
-    { advice: 'An owner can create one with `etcd-kloset keys writer` or `keys keeper`.' },
+    { advice: 'An owner can create one with `etcd-kloset keys writer` or `keys maintenance`.' },
   );
 }

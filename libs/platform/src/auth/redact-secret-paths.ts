@@ -77,8 +77,13 @@ function listSecretFiles({
       ...attach.map((file) => [`clusters.${name}.attach`, file] as const),
     ]),
     ...Object.values(stores).flatMap(
-      ({ name, url, writerKeyFile, keeperKeyFile, identityFile, passphraseFile, s3 }) => [
-        ...listSectionFiles(`stores.${name}`, { writerKeyFile, keeperKeyFile, identityFile, passphraseFile }),
+      ({ name, url, writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile, s3 }) => [
+        ...listSectionFiles(`stores.${name}`, {
+          writerKeyFile,
+          maintenanceKeyFile,
+          identityFile,
+          passphraseFile,
+        }),
         ...(s3?.from === 'files'
           ? listSectionFiles(`stores.${name}.s3`, {
               accessKeyIdFile: s3.accessKeyId,

@@ -30,7 +30,8 @@ export function assembleConfiguration(
   { file, folder, redis, unknownVariables, tolerated }: AssembleOptions,
 ): Configuration {
   const toAbsolutePath = (each: string): string => path.resolve(folder, each);
-  const { workers, definitions, controller } = given;
+  const { definitions, controller } = given;
+  const { keeper: formerMaintenance, ...workers } = given.workers;
   return {
     ...given,
     file,
@@ -51,6 +52,7 @@ export function assembleConfiguration(
     workers: {
       ...workers,
       chunk: { concurrency: workers.chunk.concurrency ?? availableParallelism() },
+      maintenance: { stores: workers.maintenance.stores ?? formerMaintenance.stores },
       drill: {
         ...workers.drill,
         etcd: mapIfDefined(workers.drill.etcd, toAbsolutePath),
@@ -99,7 +101,8 @@ type Absolute = (file: string) => string;
 type StoreInFile = FileConfiguration['stores'][string];
 
 function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): StoreConfig {
-  const { url, id, writerKeyFile, keeperKeyFile, identityFile, passphraseFile, s3, sftp, azblob } = store;
+  const { url, id, writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile, s3, sftp, azblob } =
+    store;
   const { replicateTo, retention, retentionFor = [], maintenance } = store;
   return {
     name,
@@ -110,7 +113,7 @@ function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): St
     kind: detectStoreKind(url)!,
     id,
     writerKeyFile: mapIfDefined(writerKeyFile, absolute),
-    keeperKeyFile: mapIfDefined(keeperKeyFile, absolute),
+    maintenanceKeyFile: mapIfDefined(maintenanceKeyFile ?? store.keeperKeyFile, absolute),
     identityFile: mapIfDefined(identityFile, absolute),
     passphraseFile: mapIfDefined(passphraseFile, absolute),
     s3: mapIfDefined(s3, (each) => toS3Credentials(each, absolute)),

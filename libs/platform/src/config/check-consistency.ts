@@ -41,6 +41,7 @@ export function checkConsistency(
     ...checkClusters(sound),
     ...checkLimits(sound, storeNames.length),
     ...checkWorkers(sound, storeNames),
+    ...checkFormerNames(sound),
     ...checkRequiredStores(sound, storeNames),
     ...checkDuplicateNames(sound),
     ...checkWebhooks(sound),
@@ -264,13 +265,30 @@ function formatMebibytes(bytes: number): string {
 
 function checkWorkers({ workers }: ValidSections, stores: readonly string[]): Finding[] {
   if (workers === undefined) return [];
-  return (['snapshot', 'storage', 'keeper', 'drill'] as const).flatMap((kind) =>
+  return (['snapshot', 'storage', 'maintenance', 'keeper', 'drill'] as const).flatMap((kind) =>
     (workers[kind].stores ?? []).flatMap((store, index) =>
       stores.includes(store)
         ? []
         : [{ path: ['workers', kind, 'stores', index], message: describeUnknownStore(stores, store) }],
     ),
   );
+}
+
+/** A setting is refused if it is given under both its name and its former name. */
+function checkFormerNames({ workers, stores = {} }: ValidSections): Finding[] {
+  const conflict = (formerPath: Finding['path'], name: string): Finding[] => [
+    { path: formerPath, message: `is the former name of ${name}: give only one of them.` },
+  ];
+  return [
+    ...(workers?.keeper.stores && workers.maintenance.stores
+      ? conflict(['workers', 'keeper', 'stores'], 'workers.maintenance.stores')
+      : []),
+    ...Object.entries(stores).flatMap(([name, store]) =>
+      store.keeperKeyFile !== undefined && store.maintenanceKeyFile !== undefined
+        ? conflict(['stores', name, 'keeperKeyFile'], 'maintenanceKeyFile')
+        : [],
+    ),
+  ];
 }
 
 /**
@@ -386,9 +404,9 @@ function checkSecretsOutsideSharedFolder(
     [['definitions', 'credentialsKeyFile'], definitions?.credentialsKeyFile],
     [['api', 'openid', 'clientSecretFile'], api?.openid?.clientSecretFile],
     ...Object.entries(stores).flatMap(([name, store]) =>
-      (['writerKeyFile', 'keeperKeyFile', 'identityFile', 'passphraseFile'] as const).map(
-        (key): (typeof files)[number] => [['stores', name, key], store[key]],
-      ),
+      (
+        ['writerKeyFile', 'maintenanceKeyFile', 'keeperKeyFile', 'identityFile', 'passphraseFile'] as const
+      ).map((key): (typeof files)[number] => [['stores', name, key], store[key]]),
     ),
     ...Object.entries(stores).flatMap(([name, { s3 = {}, sftp = {}, azblob = {} }]) =>
       [

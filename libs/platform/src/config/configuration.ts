@@ -51,7 +51,7 @@ type StoreInFile = File['stores'][string];
 
 export interface StoreConfig extends Pick<
   StoreInFile,
-  'id' | 'writerKeyFile' | 'keeperKeyFile' | 'identityFile' | 'passphraseFile' | 'maintenance'
+  'id' | 'writerKeyFile' | 'maintenanceKeyFile' | 'identityFile' | 'passphraseFile' | 'maintenance'
 > {
   readonly name: string;
   /** An absolute path, or a URL that includes the SFTP and Azure settings. S3 credentials are in `s3`. */
@@ -85,7 +85,7 @@ export interface S3SignIn {
 export type LimitsConfig = File['limits'] &
   Readonly<Record<'stagingBytesPerStore' | 'stagingBytesPerBackup', number>>;
 
-type WorkersConfig = File['workers'] & { readonly chunk: { readonly concurrency: number } };
+type WorkersConfig = Omit<File['workers'], 'keeper'> & { readonly chunk: { readonly concurrency: number } };
 
 export type ListenConfig = File['api']['listen'];
 export type ControllerConfig = File['controller'];

@@ -46,7 +46,7 @@ describe('a configuration', () => {
         snapshot: { concurrency: 2, stores: undefined },
         chunk: { concurrency: availableParallelism() },
         storage: { concurrency: 4, kinds: undefined, stores: undefined, copies: 2 },
-        keeper: { stores: undefined },
+        maintenance: { stores: undefined },
         drill: { stores: undefined, etcd: undefined, etcdutl: undefined, probe: undefined },
       },
       api: {

@@ -51,10 +51,12 @@ function formatKeyTables(): string {
   );
   return Object.entries(configurationJsonSchema().properties ?? {})
     .map(([section, schema]) => {
-      const rows = listKeyRows(schema, section).map(
-        ({ path, schema: key, isRequired }) =>
-          `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeSpecialCharacters(key.description ?? '')} | ${variableCell(variables.get(path))} |`,
-      );
+      const rows = listKeyRows(schema, section)
+        .filter((row) => row.schema.deprecated !== true)
+        .map(
+          ({ path, schema: key, isRequired }) =>
+            `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeSpecialCharacters(key.description ?? '')} | ${variableCell(variables.get(path))} |`,
+        );
       return [
         `### \`${section}\``,
         '',

@@ -54,7 +54,7 @@ function listUsedStores({
   config,
   stores,
 }: Pick<Boot, 'service' | 'config' | 'stores'>): readonly string[] {
-  const { snapshot, storage, keeper, drill } = config.workers;
+  const { snapshot, storage, maintenance, drill } = config.workers;
   const filterServedStores = (only: readonly string[] | undefined): readonly string[] =>
     stores.names.filter((name) => only?.includes(name) ?? true);
   switch (service) {
@@ -69,7 +69,7 @@ function listUsedStores({
     case 'drill-worker':
       return filterServedStores(drill.stores);
     case 'store-keeper':
-      return withReplicationTargets(config, filterServedStores(keeper.stores));
+      return withReplicationTargets(config, filterServedStores(maintenance.stores));
     case 'storage-writer':
       return withReplicationSources(
         config,

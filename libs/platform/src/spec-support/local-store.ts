@@ -61,7 +61,7 @@ export class LocalStore {
       url: this.pathInFolder('store'),
       kind: 'local',
       writerKeyFile: undefined,
-      keeperKeyFile: undefined,
+      maintenanceKeyFile: undefined,
       identityFile: undefined,
       passphraseFile: undefined,
       s3: undefined,

@@ -95,24 +95,30 @@ export class StoreKeys {
 
   /** The least privileged configured key that suffices. */
   #roleFor(need: StoreNeed): Role | undefined {
-    const { writerKeyFile, keeperKeyFile, identityFile, passphraseFile } = this.#config;
+    const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const fileExists = (file: string | undefined): boolean => file !== undefined && existsSync(file);
     const owner = identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
     if (need === 'decrypt') return owner;
     const hasOwner = fileExists(identityFile) || fileExists(passphraseFile);
     if (need === 'keep')
-      return keeperKeyFile !== undefined && (fileExists(keeperKeyFile) || !hasOwner) ? 'keeper' : owner;
-    // All services share one configuration, but the store keeper and the drill worker do not get the writer key.
+      return maintenanceKeyFile !== undefined && (fileExists(maintenanceKeyFile) || !hasOwner)
+        ? 'keeper'
+        : owner;
+    // All services share one configuration, but the maintenance and drill workers do not get the writer key.
     if (need === 'read' && !fileExists(writerKeyFile)) {
-      if (fileExists(keeperKeyFile)) return 'keeper';
+      if (fileExists(maintenanceKeyFile)) return 'keeper';
       if (hasOwner) return 'owner';
     }
     return writerKeyFile !== undefined ? 'writer' : owner;
   }
 
   #filesOf(role: Role): string[] {
-    const { writerKeyFile, keeperKeyFile, identityFile, passphraseFile } = this.#config;
-    const files = { writer: [writerKeyFile], keeper: [keeperKeyFile], owner: [identityFile, passphraseFile] };
+    const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
+    const files = {
+      writer: [writerKeyFile],
+      keeper: [maintenanceKeyFile],
+      owner: [identityFile, passphraseFile],
+    };
     return files[role].filter((file) => file !== undefined);
   }
 
@@ -132,10 +138,10 @@ export class StoreKeys {
    * id must match another key or the configuration.
    */
   async #requireExpectedStore(store: Store): Promise<void> {
-    const { name, id, writerKeyFile, keeperKeyFile } = this.#config;
+    const { name, id, writerKeyFile, maintenanceKeyFile } = this.#config;
     const other = await this.ringWithoutStore().catch(() => undefined);
     if (other !== undefined)
-      requireSameStore(store, other, (other.role === 'keeper' ? keeperKeyFile : writerKeyFile)!);
+      requireSameStore(store, other, (other.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!);
     else if (id === undefined) {
       this.#onWarning(
         `The id of the store is not pinned, so a substituted store would go unnoticed: add id: "${store.id}" to stores.${name}.`,
@@ -173,7 +179,7 @@ export class StoreKeys {
       'key.needs-keeper',
       `This needs a maintenance key of the store ${name}, which this service does not have.`,
       {
-        advice: `Make one with \`etcd-kloset keys keeper\`, and name it in stores.${name}.keeperKeyFile.`,
+        advice: `Make one with \`etcd-kloset keys maintenance\`, and name it in stores.${name}.maintenanceKeyFile.`,
         context: { store: name },
       },
     );

@@ -116,7 +116,7 @@ describe('a store of the pool', () => {
   });
 
   it('is maintained with a maintenance key alone, which also reads if there is no other', async () => {
-    const keeperKeyFile = await main.writeKey('keeper', 'keeper');
+    const maintenanceKeyFile = await main.writeKey('keeper', 'keeper');
     const missing = main.pathInFolder('not-here');
     const listRoles = async (keys: Partial<StoreConfig>): Promise<string[]> => {
       const stores = createPool(indexStoresByName(main.config('main', keys)));
@@ -132,9 +132,9 @@ describe('a store of the pool', () => {
       return found;
     };
     const writerKeyFile = main.pathInFolder('writer');
-    expect(await listRoles({ writerKeyFile: missing, keeperKeyFile })).toEqual(['keeper', 'keeper']);
-    expect(await listRoles({ writerKeyFile, keeperKeyFile })).toEqual(['writer', 'keeper']);
-    expect(await listRoles({ writerKeyFile, keeperKeyFile: missing })).toEqual([
+    expect(await listRoles({ writerKeyFile: missing, maintenanceKeyFile })).toEqual(['keeper', 'keeper']);
+    expect(await listRoles({ writerKeyFile, maintenanceKeyFile })).toEqual(['writer', 'keeper']);
+    expect(await listRoles({ writerKeyFile, maintenanceKeyFile: missing })).toEqual([
       'writer',
       'key.needs-keeper',
     ]);

@@ -236,7 +236,7 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     usages: [{ args: (trial) => ['--output', trial.file('writer.key')] }],
     createsCluster: true,
   },
-  'keys keeper': { usages: [{ args: (trial) => ['--output', trial.file('maintenance.key')] }] },
+  'keys maintenance': { usages: [{ args: (trial) => ['--output', trial.file('maintenance.key')] }] },
   'locks list': {
     usages: [{ args: () => [], prepare: extendLocks, prints: () => / 0 unlocked/, needsObjectLock: true }],
   },

@@ -37,7 +37,8 @@ export const retentionSchema = z.strictObject(rules);
 export type RetentionInFile = z.output<typeof retentionSchema>;
 
 export const storeRetentionSchema = retentionSchema.optional().meta({
-  description: 'The retention policy that `store-keeper` applies to each cluster. Default: keep everything.',
+  description:
+    'The retention policy that the maintenance worker applies to each cluster. Default: keep everything.',
 });
 
 export const retentionForSchema = z
@@ -74,7 +75,7 @@ export const maintenanceSchema = z
     paused: boolean().prefault(false).meta({ description: 'Pauses scheduled pruning, checks and drills.' }),
   })
   .prefault({})
-  .meta({ description: 'The scheduled work of `store-keeper` and `drill-worker`.' });
+  .meta({ description: 'The scheduled work of the maintenance and drill workers.' });
 
 export const massDeletionSchema = z
   .strictObject({

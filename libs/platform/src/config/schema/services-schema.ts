@@ -150,12 +150,20 @@ export const workersSchema = z
       })
       .prefault({})
       .meta({ description: 'Settings of `storage-writer`.' }),
-    keeper: z
+    maintenance: z
       .strictObject({
         stores: storeNames.optional().meta({ description: 'Maintain only these stores.' }),
       })
       .prefault({})
-      .meta({ description: 'Settings of `store-keeper`.' }),
+      .meta({ description: 'Settings of the maintenance worker.' }),
+    keeper: z
+      .strictObject({
+        stores: storeNames
+          .optional()
+          .meta({ description: 'The former name of `workers.maintenance.stores`.', deprecated: true }),
+      })
+      .prefault({})
+      .meta({ description: 'The former name of `workers.maintenance`.' }),
     drill: z
       .strictObject({
         stores: storeNames.optional().meta({ description: 'Run drills only for these stores.' }),

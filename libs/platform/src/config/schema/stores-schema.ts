@@ -86,10 +86,13 @@ export const storesSchema = z
       writerKeyFile: filePath()
         .optional()
         .meta({ description: 'A writer key (`etcd-kloset keys writer`), which can back up and list.' }),
-      keeperKeyFile: filePath().optional().meta({
+      maintenanceKeyFile: filePath().optional().meta({
         description:
-          'A maintenance key (`etcd-kloset keys keeper`), which can apply retention, prune and check. Only `store-keeper` reads it.',
+          'A maintenance key (`etcd-kloset keys maintenance`), which can apply retention, prune and check. Only the maintenance worker reads it.',
       }),
+      keeperKeyFile: filePath()
+        .optional()
+        .meta({ description: 'The former name of `maintenanceKeyFile`.', deprecated: true }),
       identityFile: filePath().optional().meta({
         description:
           'The owner’s age identity, which decrypts backups. Only `drill-worker` needs it, and the API for downloads and browsing.',

@@ -51,6 +51,12 @@ export function findUnknownVariables(settings: readonly Setting[], names: readon
 /** The path of `redis-server` for the embedded mode is a known variable but not a setting. */
 const NON_SETTING_VARIABLES = new Set(['ETCD_KLOSET_REDIS_SERVER']);
 
+/** Settings with two forms. A variable for one form replaces both forms in the file. */
+const ALTERNATIVE_FORMS = [
+  ['redis.url', 'redis.urlFile'],
+  ['workers.maintenance.stores', 'workers.keeper.stores'],
+];
+
 type Section = Record<string, unknown>;
 
 /**
@@ -74,13 +80,16 @@ export function withEnvironmentOverrides(
     setAtPath(merged, path, isList ? given.split(',').map((each) => each.trim()) : given);
     setBy.set(path.join('.'), name);
   }
-  // A Redis URL from the environment replaces both forms in the file.
-  const redis = merged['redis'];
-  if (typeof redis === 'object' && redis !== null) {
-    if (setBy.has('redis.url') && !setBy.has('redis.urlFile')) delete (redis as Section)['urlFile'];
-    if (setBy.has('redis.urlFile') && !setBy.has('redis.url')) delete (redis as Section)['url'];
+  for (const forms of ALTERNATIVE_FORMS.filter((paths) => paths.some((path) => setBy.has(path)))) {
+    for (const path of forms) if (!setBy.has(path)) deleteAtPath(merged, path.split('.'));
   }
   return { value: merged, setBy };
+}
+
+function deleteAtPath(section: unknown, [key, ...rest]: readonly string[]): void {
+  if (typeof section !== 'object' || section === null) return;
+  if (rest.length === 0) Reflect.deleteProperty(section, key!);
+  else deleteAtPath((section as Section)[key!], rest);
 }
 
 /** Sets a nested value. If a parent is not a section, it is left alone for validation to report. */

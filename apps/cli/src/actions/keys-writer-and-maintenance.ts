@@ -14,7 +14,7 @@ import {
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import path from 'node:path';
 import { type Action, type Invocation } from '../commands/command.ts';
-import { type keysKeeperOptions, type keysWriterOptions } from '../commands/keys.ts';
+import { type keysMaintenanceOptions, type keysWriterOptions } from '../commands/keys.ts';
 import { openOwnerBundle, type GivenOwnerKeys, type KeyContext } from '../store/open-keys-from-options.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
@@ -26,11 +26,11 @@ export const createWriterKey: Action<typeof keysWriterOptions> = (invocation) =>
     return issueWriterCredential(bundle, name);
   });
 
-export const createMaintenanceKey: Action<typeof keysKeeperOptions> = (invocation) =>
+export const createMaintenanceKey: Action<typeof keysMaintenanceOptions> = (invocation) =>
   writeNewKey(invocation, (bundle) => issueMaintenanceCredential(bundle));
 
 interface IssueInvocation extends Pick<
-  Invocation<typeof keysKeeperOptions>,
+  Invocation<typeof keysMaintenanceOptions>,
   'options' | 'environment' | 'report' | 'signal'
 > {
   readonly sourceOf: KeyContext<GivenOwnerKeys>['sourceOf'];
