@@ -63,11 +63,11 @@ export async function buildConsole(folder: string): Promise<Metafile> {
  */
 function listStaticImports({ outputs }: Metafile): string[] {
   const [first] = Object.keys(outputs).filter((name) => /(^|\/)console-[^/]*\.js$/.test(name));
-  const found = new Set([first!]);
-  for (const name of found)
+  const reachableFiles = new Set([first!]);
+  for (const name of reachableFiles)
     for (const { path: part, kind } of outputs[name]!.imports)
-      if (kind === 'import-statement') found.add(part);
-  return [...found].slice(1).map((name) => path.basename(name));
+      if (kind === 'import-statement') reachableFiles.add(part);
+  return [...reachableFiles].slice(1).map((name) => path.basename(name));
 }
 
 if (import.meta.main) {

@@ -14,7 +14,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   beforeAll(async () => (bench = await ChunkWorkerFixture.start(program)));
   afterAll(() => bench.stop());
 
-  const seal = (data: SealJob): Promise<SealResult> =>
+  const encrypt = (data: SealJob): Promise<SealResult> =>
     encryptChunkAndQueuePut(bench.context, { data }, new AbortController().signal);
   const putJobFor = ({ chunk }: SealJob) => bench.puts.getJob(`${chunk.attempt}-${chunk.sequence}`);
   const countDependencies = async ({ chunk }: SealJob): Promise<number> => {
@@ -25,7 +25,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   it('is encrypted in the staging area, and gets a put job that its backup waits for', async () => {
     const job = await bench.stagePlainChunk();
     const before = (await bench.staging.usage()).total;
-    expect(await seal(job)).toEqual({ outcome: 'sealed' });
+    expect(await encrypt(job)).toEqual({ outcome: 'sealed' });
     const { data } = (await putJobFor(job))!;
     const bytes = (await bench.staging.getSealed(job.chunk, data.digest))!;
     expect(data).toMatchObject({ chunk: job.chunk, store: 'main', cluster: job.cluster, size: bytes.length });
@@ -47,7 +47,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
       cluster: id,
       epoch,
     } = await bench.stagePlainChunk().then(async (job) => {
-      await seal(job);
+      await encrypt(job);
       const { digest, size } = (await putJobFor(job))!.data;
       await bench.staging.stored(job.chunk, { digest, size });
       return job;
@@ -59,22 +59,22 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
 
   it('is encrypted once, however often its job runs', async () => {
     const job = await bench.stagePlainChunk();
-    await seal(job);
+    await encrypt(job);
     const { digest } = (await putJobFor(job))!.data;
     // Simulate a worker that died before it added the put job.
     await (await putJobFor(job))!.remove();
-    expect(await seal(job)).toEqual({ outcome: 'sealed' });
-    expect(await seal(job)).toEqual({ outcome: 'sealed' });
+    expect(await encrypt(job)).toEqual({ outcome: 'sealed' });
+    expect(await encrypt(job)).toEqual({ outcome: 'sealed' });
     expect((await putJobFor(job))!.data.digest).toBe(digest);
     expect(await countDependencies(job)).toBe(1);
     await bench.staging.stored(job.chunk, { digest, size: 1 });
-    expect(await seal(job)).toEqual({ outcome: 'stored' });
+    expect(await encrypt(job)).toEqual({ outcome: 'stored' });
   });
 
   it('is skipped if its attempt was superseded', async () => {
     const job = await bench.stagePlainChunk();
     await bench.staging.endAttempt(job.chunk.backup, job.chunk.attempt);
-    expect(await seal(job)).toEqual({ outcome: 'superseded' });
+    expect(await encrypt(job)).toEqual({ outcome: 'superseded' });
     expect(await putJobFor(job)).toBeUndefined();
   });
 
@@ -82,20 +82,20 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
     const job = await bench.stagePlainChunk();
     const { redis } = bench.parts;
     await redis.client.del(`${redis.prefix}:staging:data:${job.chunk.backup}/${job.chunk.attempt}/0`);
-    expect(await seal(job)).toEqual({ outcome: 'lost' });
+    expect(await encrypt(job)).toEqual({ outcome: 'lost' });
     expect(await bench.staging.isCurrent(job.chunk)).toBe(false);
   });
 
   it('fails with a retryable error if it was staged for another position', async () => {
     const job = await bench.stagePlainChunk();
     const moved = { ...job, cluster: bench.parts.owner.clusterIdOf('other') };
-    await expect(seal(moved)).rejects.toMatchObject({ code: 'staging.does-not-open', retryable: true });
+    await expect(encrypt(moved)).rejects.toMatchObject({ code: 'staging.does-not-open', retryable: true });
   });
 
   it('is not encrypted if its backup was cancelled', async () => {
     const job = await bench.stagePlainChunk();
     await requestCancel(bench.parts.redis, job.chunk.backup);
-    await expect(seal(job)).rejects.toMatchObject({ code: 'backup.cancelled', retryable: false });
+    await expect(encrypt(job)).rejects.toMatchObject({ code: 'backup.cancelled', retryable: false });
     expect(await putJobFor(job)).toBeUndefined();
   });
 
@@ -104,7 +104,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
     const folder = path.join(bench.parts.folder, 'store');
     await rename(folder, `${folder}-away`);
     try {
-      expect(await seal(job)).toEqual({ outcome: 'sealed' });
+      expect(await encrypt(job)).toEqual({ outcome: 'sealed' });
     } finally {
       await rename(`${folder}-away`, folder);
     }
@@ -122,7 +122,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   it('is encrypted by new threads after one has died', async () => {
     const before = bench.threads.get();
     await before.close();
-    expect(await seal(await bench.stagePlainChunk())).toEqual({ outcome: 'sealed' });
+    expect(await encrypt(await bench.stagePlainChunk())).toEqual({ outcome: 'sealed' });
     expect(bench.threads.get()).not.toBe(before);
   });
 });

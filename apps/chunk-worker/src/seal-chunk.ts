@@ -71,10 +71,10 @@ export async function encryptChunkAndQueuePut(
         await queuePutJob(context, job.data, state);
         return { outcome: 'sealed' };
       case 'plain': {
-        const sealed = await encryptStagedChunk(context, job);
-        if (sealed === 'superseded') return { outcome: sealed };
-        if (sealed === 'lost') return await abandonAttempt(context, job.data);
-        await queuePutJob(context, job.data, sealed);
+        const encryptedChunk = await encryptStagedChunk(context, job);
+        if (encryptedChunk === 'superseded') return { outcome: encryptedChunk };
+        if (encryptedChunk === 'lost') return await abandonAttempt(context, job.data);
+        await queuePutJob(context, job.data, encryptedChunk);
         return { outcome: 'sealed' };
       }
       case 'lost':
@@ -89,12 +89,12 @@ async function encryptStagedChunk(
 ): Promise<StoredChunk | 'lost' | 'superseded'> {
   const { metrics, staging, threads } = context;
   const { chunk, cluster, epoch, level } = job.data;
-  const began = performance.now();
+  const startedAt = performance.now();
   const ring = await openKeyRing(context, job.data);
-  const plain = await staging.getPlain(chunk);
-  if (plain === undefined) return 'lost';
+  const packedChunk = await staging.getPlain(chunk);
+  if (packedChunk === undefined) return 'lost';
   const { digest, bytes } = await threads.get().encryptPackedChunk({
-    bytes: plain,
+    bytes: packedChunk,
     key: stagingKey(ring, cluster, epoch),
     aad: stagingAad({ ...chunk, kind: 'chunk' }),
     target: encryptionTarget({ ring, id: cluster }, epoch),
@@ -102,10 +102,10 @@ async function encryptStagedChunk(
   });
   try {
     const mac = chunkMac({ ring, id: cluster, epoch }, chunk, { digest, size: bytes.length });
-    const sealed = await staging.replaceBySealed(chunk, bytes, digest, mac);
+    const encryptedChunk = await staging.replaceBySealed(chunk, bytes, digest, mac);
     releaseBuffer(bytes);
-    metrics.stageDuration.record((performance.now() - began) / 1000, { stage: 'seal' });
-    return sealed;
+    metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'seal' });
+    return encryptedChunk;
   } catch (error) {
     // The backup was abandoned or restarted in the meantime.
     if (isJobsError(error) && error.code === 'staging.superseded') return 'superseded';
@@ -144,14 +144,14 @@ async function abandonAttempt({ staging }: SealContext, { chunk }: SealJob): Pro
   return { outcome: 'lost' };
 }
 
-/** @param most the number of threads; each job uses one */
-export function createSharedThreadPool(most: number): SharedThreads {
-  let threads = new WorkerThreads(most, 1);
+/** @param maxThreads the number of threads; each job uses one */
+export function createSharedThreadPool(maxThreads: number): SharedThreads {
+  let threads = new WorkerThreads(maxThreads, 1);
   return {
     get: () => {
       if (threads.failure !== undefined) {
         void threads.close();
-        threads = new WorkerThreads(most, 1);
+        threads = new WorkerThreads(maxThreads, 1);
       }
       return threads;
     },

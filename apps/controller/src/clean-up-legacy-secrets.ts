@@ -39,11 +39,13 @@ export class LegacySecrets {
     for (const name of this.#names) {
       const secret = await readSecret(this.#kube, this.#namespace, name);
       const entries = Object.entries(secret?.data ?? {});
-      const kept = entries.filter(([file]) => !isObsolete(file.replace(/\.(secrets\.yaml|[^.]+)$/, '')));
-      if (kept.length < entries.length)
+      const keptEntries = entries.filter(
+        ([file]) => !isObsolete(file.replace(/\.(secrets\.yaml|[^.]+)$/, '')),
+      );
+      if (keptEntries.length < entries.length)
         await this.#kube.replace(secretPath(this.#namespace, name), {
           ...secret,
-          data: Object.fromEntries(kept),
+          data: Object.fromEntries(keptEntries),
         });
     }
   }

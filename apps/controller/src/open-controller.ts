@@ -89,12 +89,12 @@ export function openController({
   const cleanup =
     legacy &&
     keepRunning({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () => legacy.round());
-  const running = createManagementClients(config, home).map(([name, kube]) =>
+  const runningLoops = createManagementClients(config, home).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),
   );
   const controller: Controller = {
     get managements() {
-      return running.map((each) => each.state());
+      return runningLoops.map((each) => each.state());
     },
     get counts() {
       const sum = (state: keyof TargetReconciler['counts']): number =>
@@ -102,7 +102,7 @@ export function openController({
       return { ready: sum('ready'), 'not-ready': sum('not-ready') };
     },
     async close() {
-      await Promise.all([cleanup?.stop(), ...running.map((each) => each.stop())]);
+      await Promise.all([cleanup?.stop(), ...runningLoops.map((each) => each.stop())]);
       await home.close();
     },
   };
@@ -111,7 +111,7 @@ export function openController({
     'targets',
     () => {
       const failures = controller.managements.flatMap(({ failure }) => failure ?? []);
-      const [failure] = failures.length === running.length ? failures : [];
+      const [failure] = failures.length === runningLoops.length ? failures : [];
       return failure === undefined ? Promise.resolve(controller.counts) : Promise.reject(failure);
     },
     { critical: true, freshMs: 0 },
@@ -137,8 +137,8 @@ function startReconcileLoops({
   apiKey,
   log,
 }: ManagementOptions): Background & { state(): ManagementState } {
-  const task = (what: string, everyMs: number) => ({
-    name: name === undefined ? what : `${what} of ${name}`,
+  const task = (description: string, everyMs: number) => ({
+    name: name === undefined ? description : `${description} of ${name}`,
     log,
     everyMs,
   });

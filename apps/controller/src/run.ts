@@ -70,11 +70,11 @@ async function formatDiscoveredTargets(config: ControllerConfig): Promise<string
   const documents: string[] = [];
   for (const [name, kube] of createManagementClients(config, openHomeCluster(config))) {
     const { targets, skipped } = await findTargets(kube, config.discover);
-    const found = `# ${targets.length} found${name === undefined ? '' : ` in ${name}`}\n`;
-    const others = skipped.map(
+    const heading = `# ${targets.length} found${name === undefined ? '' : ` in ${name}`}\n`;
+    const skippedLines = skipped.map(
       ({ object, reason }) => `# skipped ${object}: ${reason.replaceAll('\n', ' ')}\n`,
     );
-    documents.push([found, ...others].join(''), ...targets.map((target) => stringify(target)));
+    documents.push([heading, ...skippedLines].join(''), ...targets.map((target) => stringify(target)));
     await kube.close();
   }
   return documents.join('---\n');

@@ -127,7 +127,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     const id = made.ring.clusterIdOf('prod');
     const reports = (): string[] => readdirSync(path.join(at('store'), 'clusters', id, 'reports'));
     const before = [reports(), (await lastRuns(boot.redis, 'main')).drills];
-    const moment = { snapshot: backup.id, revision: backup.revision - 1 };
+    const restorePoint = { snapshot: backup.id, revision: backup.revision - 1 };
     const queue = openQueue(boot.redis, drillsQueue('main'));
     const [worker] = drilling.workers;
     const ended = new Promise((resolve) =>
@@ -135,10 +135,13 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     );
     const failed = new Promise((resolve) => worker!.once('failed', (_job, error) => resolve(error)));
     const job = { version: 1, store: 'main', cluster: 'prod', folder: id } as const;
-    await addUniqueJob(queue, 'asked', { ...job, moment });
-    await addUniqueJob(queue, 'ahead', { ...job, moment: { ...moment, revision: 99 } });
+    await addUniqueJob(queue, 'asked', { ...job, moment: restorePoint });
+    await addUniqueJob(queue, 'ahead', { ...job, moment: { ...restorePoint, revision: 99 } });
     await queue.close();
-    expect(await reported('drill.passed', moment.revision)).toMatchObject({ cluster: 'prod', ...moment });
+    expect(await reported('drill.passed', restorePoint.revision)).toMatchObject({
+      cluster: 'prod',
+      ...restorePoint,
+    });
     await ended;
     expect(String(await failed)).toContain('holds revision 99');
     expect([reports(), (await lastRuns(boot.redis, 'main')).drills]).toEqual(before);

@@ -37,7 +37,7 @@ export async function drillCluster(
     moment?.snapshot ?? (await findLatestIntact(cluster, await listClusterObjects(cluster, signal)))?.id;
   if (id === undefined) return undefined;
   const recordedName = await readClusterName(cluster, id);
-  const of = {
+  const eventFields = {
     cluster: recordedName !== undefined && ring.clusterIdOf(recordedName) === folder ? recordedName : jobName,
     store: name,
     ...moment,
@@ -53,13 +53,13 @@ export async function drillCluster(
     temporaryBytes: config.limits.spoolBytes,
     signal,
     ...(probe === undefined ? {} : { probe: { command: probe } }),
-    warn: (sentence) => log.warn(sentence, { ...of, snapshot: id }),
-    note: (sentence) => log.debug(sentence, { ...of, snapshot: id }),
+    warn: (sentence) => log.warn(sentence, { ...eventFields, snapshot: id }),
+    note: (sentence) => log.debug(sentence, { ...eventFields, snapshot: id }),
   });
   const { snapshot, passed, recoveryMs } = result;
   const error = passed ? undefined : toJobFailure(result.failure);
   const run: DrillRun = {
-    cluster: of.cluster,
+    cluster: eventFields.cluster,
     snapshot,
     passed,
     at: new Date().toISOString(),
@@ -67,14 +67,14 @@ export async function drillCluster(
     ...(error === undefined ? {} : { error }),
   };
   if (error === undefined)
-    await emitEvent(redis, 'drill.passed', { ...of, snapshot, recoveryMs: recoveryMs ?? 0 });
+    await emitEvent(redis, 'drill.passed', { ...eventFields, snapshot, recoveryMs: recoveryMs ?? 0 });
   else {
     log.error('A drill failed: the snapshot could not be restored.', {
-      ...of,
+      ...eventFields,
       snapshot,
       error: result.failure,
     });
-    await emitEvent(redis, 'drill.failed', { ...of, snapshot, error });
+    await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
   }
   if (moment === undefined) await recordDrill(redis, name, folder, run);
   return run;

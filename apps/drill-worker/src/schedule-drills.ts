@@ -26,23 +26,23 @@ export async function queueNextDrill(
   name: string,
 ): Promise<void> {
   if ((await queue.getWaitingCount()) + (await queue.getActiveCount()) > 0) return;
-  const opened = await stores.open(name, 'decrypt');
+  const openedStore = await stores.open(name, 'decrypt');
   const { drills } = await lastRuns(redis, name);
   const names = new Map(
-    (await registry.list()).map((each) => [opened.ring.clusterIdOf(each.name), each.name]),
+    (await registry.list()).map((each) => [openedStore.ring.clusterIdOf(each.name), each.name]),
   );
-  const due: { readonly folder: string; readonly at: number }[] = [];
+  const dueDrills: { readonly folder: string; readonly at: number }[] = [];
   const now = Date.now();
-  for (const folder of await listClusterIds(opened.store)) {
+  for (const folder of await listClusterIds(openedStore.store)) {
     const last =
-      drills.get(folder) ?? (await readLastDrillReport(opened, folder, names.get(folder) ?? folder));
+      drills.get(folder) ?? (await readLastDrillReport(openedStore, folder, names.get(folder) ?? folder));
     if (last !== undefined && !drills.has(folder)) await recordDrill(redis, name, folder, last);
-    const every = opened.config.maintenance.drillEvery;
+    const every = openedStore.config.maintenance.drillEvery;
     const pause = last?.passed === false ? Math.min(every, RETRY_FAILED_AFTER_MS) : every;
     const at = last === undefined ? 0 : Date.parse(last.at) + pause;
-    if (at <= now && !(await isRunningOrRecentlyTried(queue, folder, now))) due.push({ folder, at });
+    if (at <= now && !(await isRunningOrRecentlyTried(queue, folder, now))) dueDrills.push({ folder, at });
   }
-  const [next] = due.sort((a, b) => a.at - b.at);
+  const [next] = dueDrills.sort((a, b) => a.at - b.at);
   if (next === undefined) return;
   const { folder } = next;
   const job: DrillJob = { version: 1, store: name, cluster: names.get(folder) ?? folder, folder };
@@ -55,9 +55,9 @@ async function isRunningOrRecentlyTried(
   folder: string,
   now: number,
 ): Promise<boolean> {
-  const found = await jobWithState(queue, folder);
-  if (found === undefined) return false;
-  const { job, state } = found;
+  const foundJob = await jobWithState(queue, folder);
+  if (foundJob === undefined) return false;
+  const { job, state } = foundJob;
   const pauseMs = state === 'failed' ? RETRY_FAILED_AFTER_MS : SCHEDULE_INTERVAL_MS / 2;
   return !isFinished(state) || now - (job.finishedOn ?? 0) < pauseMs;
 }

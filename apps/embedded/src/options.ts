@@ -52,8 +52,8 @@ Add a cluster to those in the configuration file:
   -h, --help                   show this help
 `;
 
-type Given = ReturnType<typeof parseRawArguments>['values'];
-export type Options = { readonly [Name in keyof typeof OPTIONS]?: Given[Name] };
+type RawOptions = ReturnType<typeof parseRawArguments>['values'];
+export type Options = { readonly [Name in keyof typeof OPTIONS]?: RawOptions[Name] };
 
 /** @throws EmbeddedError `start.usage` */
 export function parseOptions(argv: readonly string[]): Options {

@@ -36,8 +36,8 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
     return 0;
   }
   const isDemo = options.demo === true;
-  const usual = isDemo ? DEMO_FOLDER : (env['ETCD_KLOSET_STATE'] ?? STATE_FOLDER);
-  const state = await openStateFolder(path.resolve(options.state ?? usual));
+  const defaultFolder = isDemo ? DEMO_FOLDER : (env['ETCD_KLOSET_STATE'] ?? STATE_FOLDER);
+  const state = await openStateFolder(path.resolve(options.state ?? defaultFolder));
   let demo: Demo | undefined;
   try {
     if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(state, printToStderr);
@@ -75,11 +75,11 @@ async function withRedis(
     return;
   }
   const program = await findRedisServer(env);
-  const own = await startEmbeddedRedis(state, program, printToStderr);
+  const embeddedRedis = await startEmbeddedRedis(state, program, printToStderr);
   try {
-    await work({ ...config.redis, url: own.url });
+    await work({ ...config.redis, url: embeddedRedis.url });
   } finally {
-    await own.stop();
+    await embeddedRedis.stop();
   }
 }
 
@@ -96,7 +96,7 @@ async function runServicesUntilStopped(
   countBuffersAsHeap();
   const boot = await createServiceInfrastructure({ service: 'embedded', config: configured.config, env });
   installSignalAndCrashHandlers(boot, { reload: reloadOnChange(boot, reload) });
-  const all = combineModules(
+  const combinedModule = combineModules(
     apiModule,
     snapshotWorkerModule,
     chunkWorkerModule,
@@ -105,15 +105,15 @@ async function runServicesUntilStopped(
     drillWorkerModule,
     followerModule,
   );
-  const running = await startService(boot, all, startApi);
+  const runningService = await startService(boot, combinedModule, startApi);
   // There is no application if shutdown was requested while waiting for Redis.
-  if (running.app !== undefined) {
+  if (runningService.app !== undefined) {
     logStartup(boot);
-    const address = await (running.app as INestApplication).getUrl();
+    const address = await (runningService.app as INestApplication).getUrl();
     process.stderr.write(formatStartupMessage(configured, address));
     if (demo !== undefined) process.stderr.write(await demo.begin(address, boot.redis));
   }
-  await serveUntilStopped(boot, running);
+  await serveUntilStopped(boot, runningService);
 }
 
 /** The startup message: URLs, generated keys and a first command to try. */
@@ -171,6 +171,6 @@ export function formatStartupMessage(
   return `${lines.join('\n')}\n\n`;
 }
 
-function formatCurlCommand(base: string, keyFile: string, path: string, more = ''): string {
-  return `curl${more} -H "Authorization: Bearer $(cat ${keyFile})" ${base}${path}`;
+function formatCurlCommand(base: string, keyFile: string, path: string, extraArguments = ''): string {
+  return `curl${extraArguments} -H "Authorization: Bearer $(cat ${keyFile})" ${base}${path}`;
 }

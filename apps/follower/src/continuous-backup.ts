@@ -53,11 +53,11 @@ export function startContinuousBackup(
 ): Background {
   const { config, fastRedis, log, metrics, redis, registry, stores } = boot;
   const { name, store } = cluster;
-  const of = { cluster: name, store };
+  const logFields = { cluster: name, store };
 
-  const withClusterInStore = async <T>(work: (opened: Cluster) => Promise<T>): Promise<T> => {
-    const opened = await stores.open(store, 'backup');
-    return work(clusterByName(opened.store, opened.ring, name));
+  const withClusterInStore = async <T>(work: (storedCluster: Cluster) => Promise<T>): Promise<T> => {
+    const openedStore = await stores.open(store, 'backup');
+    return work(clusterByName(openedStore.store, openedStore.ring, name));
   };
 
   const loadEtcdConnection = async () => {
@@ -67,17 +67,17 @@ export function startContinuousBackup(
       throw new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)} any more.`);
     return resolveConnection(definition, config.secrets.folder, {
       credentials: (await registry.readSecrets(definition)).credentials,
-      onWarning: (sentence) => log.warn(sentence, of),
+      onWarning: (sentence) => log.warn(sentence, logFields),
     });
   };
 
-  let reported: Promise<unknown> = Promise.resolve();
+  let lastReport: Promise<unknown> = Promise.resolve();
   const reportGap = ({ after, reason }: ChangeLogGap): void => {
-    log.warn('The change log has a gap. A full backup will be taken.', { ...of, after, reason });
-    metrics.followedGaps.add(1, of);
+    log.warn('The change log has a gap. A full backup will be taken.', { ...logFields, after, reason });
+    metrics.followedGaps.add(1, logFields);
     // This command waits while Redis is unavailable.
-    reported = emitOnce(redis, 'cluster.gap', { ...of, after, reason });
-    reported.catch(() => undefined);
+    lastReport = emitOnce(redis, 'cluster.gap', { ...logFields, after, reason });
+    lastReport.catch(() => undefined);
   };
 
   const recordPosition = ({ time, revision }: StoredUntil): void => {
@@ -94,7 +94,7 @@ export function startContinuousBackup(
     failed = undefined;
     try {
       // Emit the gap first, because it can no longer be detected once the backup exists.
-      await unlessAborted(reported, signal);
+      await unlessAborted(lastReport, signal);
       const summary = await requestBackupAndWait(boot, name, withClusterInStore, signal);
       // The request may have joined a backup that had already read the cluster.
       return summary.revision >= revision
@@ -119,12 +119,12 @@ export function startContinuousBackup(
       backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
       everyMs: cluster.followSeconds! * 1000,
       limitConcurrency: resumeLimiters[store],
-      note: (sentence) => log.debug(sentence, of),
-      warn: (sentence) => log.warn(sentence, of),
+      note: (sentence) => log.debug(sentence, logFields),
+      warn: (sentence) => log.warn(sentence, logFields),
       onGap: reportGap,
       onStored: recordPosition,
-      onPut: (opened, id, activity) => {
-        replicate(opened, id);
+      onPut: (storedCluster, id, activity) => {
+        replicate(storedCluster, id);
         alerts.onSegment(activity);
       },
     }),
@@ -135,7 +135,7 @@ export function startContinuousBackup(
 async function requestBackupAndWait(
   { redis }: Pick<Boot, 'redis'>,
   cluster: string,
-  inStore: <T>(work: (opened: Cluster) => Promise<T>) => Promise<T>,
+  inStore: <T>(work: (storedCluster: Cluster) => Promise<T>) => Promise<T>,
   signal: AbortSignal,
 ): Promise<SnapshotSummary> {
   // Retries reuse the request id, so that they yield one backup.
@@ -150,5 +150,5 @@ async function requestBackupAndWait(
     }
   }
   const { snapshot } = await waitForBackup(redis, request, { signal });
-  return inStore((opened) => readSummary(opened, snapshot));
+  return inStore((storedCluster) => readSummary(storedCluster, snapshot));
 }

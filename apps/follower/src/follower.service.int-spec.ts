@@ -148,12 +148,12 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     }
   }
 
-  const followed = async (): Promise<FollowedCluster | undefined> =>
+  const readPosition = async (): Promise<FollowedCluster | undefined> =>
     (await lastRuns(boot.redis, 'main')).followed.get('prod');
 
   const reached = (revision: bigint): Promise<FollowedCluster> =>
     until(async () => {
-      const found = await followed();
+      const found = await readPosition();
       return found !== undefined && found.revision >= Number(revision) && found;
     });
 
@@ -181,7 +181,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     expect(await snapshots()).toBe(1);
     expect(await events('cluster.gap')).toEqual([]);
     follow(undefined);
-    await until(async () => (await followed()) === undefined);
+    await until(async () => (await readPosition()) === undefined);
   });
 
   it('is replaced by another replica that resumes at its position', async () => {
@@ -203,7 +203,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
   });
 
   it('reports a gap and requests a full backup', async () => {
-    const { revision: after } = (await followed())!;
+    const { revision: after } = (await readPosition())!;
     await writer.put('a', '5');
     await writer.compact(await writer.put('a', '6'), true);
     start();

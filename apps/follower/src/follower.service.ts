@@ -55,7 +55,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   readonly #intervalMs: number;
   readonly #id = randomUUID();
   readonly #sharing: SharedLimits;
-  readonly #running = new Map<string, RunningCluster>();
+  readonly #runningClusters = new Map<string, RunningCluster>();
   /** Clusters that are still storing their buffered changes after being stopped. */
   readonly #stopping = new Map<string, Promise<void>>();
   #rounds: Rounds | undefined;
@@ -90,20 +90,20 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   /** Starts the clusters that were assigned to this replica, and stops those that were reassigned or redefined. */
   async #rebalance(signal: AbortSignal): Promise<void> {
     const { registry, stores } = this.#boot;
-    const all = await unlessAborted(registry.list(), signal);
-    const enabled = all.filter(
+    const allClusters = await unlessAborted(registry.list(), signal);
+    const enabled = allClusters.filter(
       ({ store, followSeconds }) => followSeconds !== undefined && stores.can(store, 'backup'),
     );
-    const wanted = new Map(enabled.map((cluster) => [cluster.name, cluster]));
-    const assigned = await this.#claimClusterShare([...wanted.keys()]);
-    for (const [name, { cluster }] of this.#running) {
-      if (!assigned.includes(name) || !isDeepStrictEqual(cluster, wanted.get(name)))
-        this.#stopCluster(name, wanted.get(name)?.store);
+    const enabledByName = new Map(enabled.map((cluster) => [cluster.name, cluster]));
+    const assignedClusters = await this.#claimClusterShare([...enabledByName.keys()]);
+    for (const [name, { cluster }] of this.#runningClusters) {
+      if (!assignedClusters.includes(name) || !isDeepStrictEqual(cluster, enabledByName.get(name)))
+        this.#stopCluster(name, enabledByName.get(name)?.store);
     }
-    for (const name of assigned) {
-      if (this.#running.has(name) || this.#stopping.has(name)) continue;
-      const cluster = wanted.get(name)!;
-      this.#running.set(name, {
+    for (const name of assignedClusters) {
+      if (this.#runningClusters.has(name) || this.#stopping.has(name)) continue;
+      const cluster = enabledByName.get(name)!;
+      this.#runningClusters.set(name, {
         cluster,
         following: startContinuousBackup(this.#boot, cluster, this.#sharing),
       });
@@ -113,8 +113,8 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   /** Stops a cluster in the background, because storing its buffered changes can take long. */
   #stopCluster(name: string, currentStore: string | undefined): void {
     const { fastRedis, log } = this.#boot;
-    const { cluster, following } = this.#running.get(name)!;
-    this.#running.delete(name);
+    const { cluster, following } = this.#runningClusters.get(name)!;
+    this.#runningClusters.delete(name);
     const stopping = following
       .stop()
       .then(async () => {
@@ -131,29 +131,29 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   }
 
   async #claimClusterShare(clusters: readonly string[]): Promise<readonly string[]> {
-    const held = [...this.#running.keys()];
+    const runningNames = [...this.#runningClusters.keys()];
     try {
-      const assigned = await shareClusters(this.#boot.fastRedis, {
+      const assignedClusters = await shareClusters(this.#boot.fastRedis, {
         follower: this.#id,
         clusters,
-        held,
+        held: runningNames,
         takesMore: !this.#wasRedisUnavailable,
         expiryMs: ROUNDS_UNTIL_EXPIRY * this.#intervalMs,
       });
       this.#wasRedisUnavailable = false;
-      return assigned;
+      return assignedClusters;
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
       // After the outage, other replicas may reconnect later than this one. Their clusters must not look unclaimed.
       this.#wasRedisUnavailable = true;
-      return held.filter((name) => clusters.includes(name));
+      return runningNames.filter((name) => clusters.includes(name));
     }
   }
 
   async #close(): Promise<void> {
     if (this.#rounds === undefined) return;
     await this.#rounds.stop();
-    for (const [name, { cluster }] of this.#running) this.#stopCluster(name, cluster.store);
+    for (const [name, { cluster }] of this.#runningClusters) this.#stopCluster(name, cluster.store);
     await Promise.all(this.#stopping.values());
     await leaveFollowers(this.#boot.fastRedis, this.#id).catch((error: unknown) => {
       this.#boot.log.debug(

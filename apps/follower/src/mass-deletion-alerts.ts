@@ -18,9 +18,9 @@ export class MassDeletionAlerts {
   readonly #cluster: Pick<RegisteredCluster, 'name' | 'store'>;
   readonly #inStore: <T>(work: (cluster: Cluster) => Promise<T>) => Promise<T>;
   /** The recent non-routine deletions. They decide whether it is worth reading the change log. */
-  #recent: readonly SegmentActivity[] = [];
+  #recentActivity: readonly SegmentActivity[] = [];
   /** Checks run one at a time, and at most one waits. */
-  #running: Promise<void> = Promise.resolve();
+  #runningCheck: Promise<void> = Promise.resolve();
   #isQueued = false;
   /** The next check covers the deletions since this time. It stays set until a check has succeeded. */
   #uncheckedSinceMs = Infinity;
@@ -39,21 +39,21 @@ export class MassDeletionAlerts {
   onSegment(activity: readonly SegmentActivity[] = []): void {
     const deletions = activity.filter(({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind));
     const oldest = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
-    this.#recent = [...this.#recent.filter(({ minute }) => minute >= oldest), ...deletions];
-    const total = this.#recent.reduce((sum, { deleted }) => sum + deleted, 0);
+    this.#recentActivity = [...this.#recentActivity.filter(({ minute }) => minute >= oldest), ...deletions];
+    const total = this.#recentActivity.reduce((sum, { deleted }) => sum + deleted, 0);
     // The removal of a namespace is no news if it has been terminating for hours, which only the longer period shows.
     if (activity.some(hasNamespaceDeletion)) this.#markUnchecked(Date.now() - MASS_DELETION_OPEN_MS);
     // After an outage of the store, the follower stores deletions that are older than the usual period.
     if (deletions.length > 0 && total >= this.#policy.minKeys)
-      this.#markUnchecked(this.#recent[0]!.minute * 60_000);
+      this.#markUnchecked(this.#recentActivity[0]!.minute * 60_000);
     if (this.#uncheckedSinceMs < Infinity) void this.check();
   }
 
   /** Checks the recent change log. At start-up, this finds a deletion that the previous follower stored but did not report. */
   check(): Promise<void> {
-    if (this.#isQueued) return this.#running;
+    if (this.#isQueued) return this.#runningCheck;
     this.#isQueued = true;
-    this.#running = this.#running.then(async () => {
+    this.#runningCheck = this.#runningCheck.then(async () => {
       this.#isQueued = false;
       const sinceMs = Math.min(this.#uncheckedSinceMs, Date.now() - MASS_DELETION_LOOKBACK_MS);
       this.#uncheckedSinceMs = Infinity;
@@ -67,7 +67,7 @@ export class MassDeletionAlerts {
         });
       }
     });
-    return this.#running;
+    return this.#runningCheck;
   }
 
   #markUnchecked(sinceMs: number): void {
@@ -81,12 +81,14 @@ export class MassDeletionAlerts {
   async #emitNewMassDeletions(since: Date): Promise<void> {
     const { redis, log } = this.#boot;
     const { name: cluster, store } = this.#cluster;
-    const found = await this.#inStore((opened) => readMassDeletions(opened, this.#policy, since));
-    const deletions = found.map((each) => describeMassDeletion(cluster, each, this.#policy));
+    const massDeletions = await this.#inStore((storedCluster) =>
+      readMassDeletions(storedCluster, this.#policy, since),
+    );
+    const deletions = massDeletions.map((each) => describeMassDeletion(cluster, each, this.#policy));
     if (deletions.length === 0) return;
     // The record follows a deletion that is still going on. The event is emitted only once.
-    const earlier = deletions.slice(-1 - MAX_EARLIER, -1);
-    await recordMassDeletion(redis, store, { ...deletions.at(-1)!, cluster, earlier });
+    const earlierDeletions = deletions.slice(-1 - MAX_EARLIER, -1);
+    await recordMassDeletion(redis, store, { ...deletions.at(-1)!, cluster, earlier: earlierDeletions });
     for (const deletion of deletions) {
       const data = { ...deletion, cluster, store };
       const emitted = await emitOnce(redis, 'cluster.mass-deletion', data);

@@ -10,22 +10,22 @@ export function createSegmentReplicator(
   { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
 ): (cluster: Cluster, id: string) => void {
   const busy = new Set<string>();
-  const away = new Set<string>();
+  const unavailableTargets = new Set<string>();
   const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
     busy.add(to);
     try {
       const target = await stores.openWithoutKey(to);
       await putObject(target, changeLogObjectName(cluster.id, id), await readEncryptedSegment(cluster, id));
-      away.delete(to);
+      unavailableTargets.delete(to);
     } catch (error) {
-      if (!away.has(to))
+      if (!unavailableTargets.has(to))
         log.warn('Could not replicate a change-log segment. It will be copied with the next snapshot.', {
           cluster: name,
           store: to,
           from: store,
           error,
         });
-      away.add(to);
+      unavailableTargets.add(to);
     } finally {
       busy.delete(to);
     }

@@ -43,19 +43,19 @@ interface Journal {
 
 export async function initializeStore(storage: Storage, secrets: Secrets, setup: StoreSetup): Promise<void> {
   const { secretNames, log } = setup;
-  const saved = await secrets.read(secretNames.journal);
-  if (saved === undefined && (await isInitialized(storage, secrets, setup))) {
+  const savedJournal = await secrets.read(secretNames.journal);
+  if (savedJournal === undefined && (await isInitialized(storage, secrets, setup))) {
     log(`The store ${storage.url} and its keys exist already.`);
     return;
   }
-  if (saved === undefined) {
+  if (savedJournal === undefined) {
     (await requireHarmlessRules(storage)).forEach(log);
     await secrets.create(secretNames.journal, { journal: JSON.stringify(await generateKeys(setup)) });
     // The journal is read back, because a concurrent run may have created it first.
     return initializeStore(storage, secrets, setup);
   }
 
-  const { storeId, keyFiles, writerKey, keeperKey } = JSON.parse(saved['journal']!) as Journal;
+  const { storeId, keyFiles, writerKey, keeperKey } = JSON.parse(savedJournal['journal']!) as Journal;
   if (!(await hasStore(storage))) {
     const files = keyFiles.map(({ name, base64 }) => ({ name, bytes: Buffer.from(base64, 'base64') }));
     await createStore(storage, storeId, files, undefined, log);

@@ -32,38 +32,38 @@ export interface RemoteSinkOptions {
 export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
   const { cluster, signal } = options;
   const key = stagingKey(cluster.ring, cluster.id);
-  const waiting: PromiseWithResolvers<StoredChunk>[] = [];
+  const pendingChunks: PromiseWithResolvers<StoredChunk>[] = [];
   const inFlight = new Set<Promise<void>>();
   let failure: { readonly error: unknown } | undefined;
 
   const fail = (error: unknown): void => {
     failure ??= { error };
-    for (const { reject } of waiting) reject(error);
+    for (const { reject } of pendingChunks) reject(error);
   };
   const listenForStoredChunks = async (): Promise<void> => {
     const { backup, attempt } = options.attempt;
     const owner = { ring: cluster.ring, id: cluster.id, epoch: cluster.ring.epoch };
-    for await (const reported of options.staging.waitForStored(backup, attempt, signal)) {
-      const { sequence } = reported;
-      const stored = verifyChunkMac(owner, { backup, attempt, sequence }, reported);
-      waiting[sequence]?.resolve(stored);
-      options.onStored?.(stored);
+    for await (const reportedChunk of options.staging.waitForStored(backup, attempt, signal)) {
+      const { sequence } = reportedChunk;
+      const verifiedChunk = verifyChunkMac(owner, { backup, attempt, sequence }, reportedChunk);
+      pendingChunks[sequence]?.resolve(verifiedChunk);
+      options.onStored?.(verifiedChunk);
     }
   };
   return {
     async put(job) {
       if (failure !== undefined) throw failure.error;
-      const stored = Promise.withResolvers<StoredChunk>();
+      const storedChunk = Promise.withResolvers<StoredChunk>();
       // Avoid an unhandled rejection if the caller no longer waits.
-      stored.promise.catch(() => undefined);
-      const sequence = waiting.push(stored) - 1;
+      storedChunk.promise.catch(() => undefined);
+      const sequence = pendingChunks.push(storedChunk) - 1;
       if (sequence === 0) listenForStoredChunks().catch(fail);
       options.onCut?.();
-      const sending = stageAndQueueChunk(options, key, sequence, job).catch(fail);
-      inFlight.add(sending);
-      void sending.then(() => inFlight.delete(sending));
+      const pendingSend = stageAndQueueChunk(options, key, sequence, job).catch(fail);
+      inFlight.add(pendingSend);
+      void pendingSend.then(() => inFlight.delete(pendingSend));
       if (inFlight.size >= IN_FLIGHT) await Promise.race(inFlight);
-      return { sequence, stored: stored.promise };
+      return { sequence, stored: storedChunk.promise };
     },
     async drain() {
       await Promise.all(inFlight);

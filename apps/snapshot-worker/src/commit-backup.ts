@@ -34,17 +34,17 @@ import { reportCommit } from './progress.ts';
 export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise<BackupResult> {
   const { copies, job, metrics, redis, registry, staging, stores, telemetry } = run;
   const { backup, attempt, cluster: name, store: storeName } = job.data;
-  const began = performance.now();
+  const startedAt = performance.now();
   const attributes = { 'kloset.cluster': name, 'kloset.store': storeName };
   return await inSpan(telemetry.tracer, 'commit', attributes, async () => {
     const { store, ring } = await stores.open(storeName, 'backup');
     const cluster = clusterByName(store, ring, name);
     const draft = await loadDraft(run, cluster);
-    const reported = await staging.results(backup, attempt!);
-    await reportCommit(run, reported);
+    const storedChunks = await staging.results(backup, attempt!);
+    await reportCommit(run, storedChunks);
     const owner = { ring, id: cluster.id, epoch: draft.epoch };
     const findVerifiedChunk = (sequence: number): StoredChunk | undefined => {
-      const chunk = reported.get(sequence);
+      const chunk = storedChunks.get(sequence);
       return chunk && verifyChunkMac(owner, { backup, attempt: attempt!, sequence }, chunk);
     };
     const summary = await commitDraft(cluster, draft, findVerifiedChunk, {
@@ -62,7 +62,7 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
       events.filter(({ type }) => !isFailure || type !== 'backup.committed'),
     );
     await copies.announce({ store: storeName, cluster: name, folder: cluster.id, snapshot: result.snapshot });
-    metrics.stageDuration.record((performance.now() - began) / 1000, { stage: 'commit' });
+    metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'commit' });
     if (isFailure) throw notVerifiedError(result);
     await deleteChildResults(redis, job);
     return result;

@@ -25,7 +25,7 @@ import { requireWritableStore } from './require-writable-store.ts';
  * Commit errors after which the cluster must be read again, because the draft or its chunks are missing or
  * unusable.
  */
-const LOST = new Set([
+const LOST_STAGING_CODES = new Set([
   'draft.chunk-missing',
   'draft.stale',
   'draft.unreadable',
@@ -116,9 +116,9 @@ export async function handleFailure(run: BackupRun, error: unknown): Promise<unk
   const { job } = run;
   // A chunk had no valid MAC, so the next attempt encrypts and stores its chunks without other workers.
   const isUnvouched = error.code === 'staging.not-authentic';
-  if (isUnvouched || (job.data.step === 'commit' && LOST.has(error.code))) {
-    const sealsItself = isUnvouched || job.data.sealsItself;
-    await job.updateData({ ...job.data, step: 'read', sealsItself, outageSince: undefined });
+  if (isUnvouched || (job.data.step === 'commit' && LOST_STAGING_CODES.has(error.code))) {
+    const encryptsItself = isUnvouched || job.data.sealsItself;
+    await job.updateData({ ...job.data, step: 'read', sealsItself: encryptsItself, outageSince: undefined });
   }
   return error;
 }

@@ -22,12 +22,12 @@ export interface ProgressReporter {
 export function createProgressReporter(run: BackupRun): ProgressReporter {
   const chunks = { cut: 0, stored: 0 };
   let now: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
-  let reported: BackupProgress | undefined;
+  let reportedProgress: BackupProgress | undefined;
   let publishing = Promise.resolve();
 
   const publishIfChanged = async (): Promise<void> => {
-    if (now === reported) return;
-    reported = now;
+    if (now === reportedProgress) return;
+    reportedProgress = now;
     await publishProgress(run, { ...now, chunks: { ...chunks } });
   };
   const timer = setInterval(() => {
@@ -61,11 +61,14 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
 }
 
 /** Publishes that all chunks are stored and the commit has started. */
-export async function reportCommit(run: BackupRun, stored: ReadonlyMap<number, StoredChunk>): Promise<void> {
+export async function reportCommit(
+  run: BackupRun,
+  storedChunks: ReadonlyMap<number, StoredChunk>,
+): Promise<void> {
   const { data: before } = backupProgressSchema.safeParse(run.job.progress);
   if (before === undefined) return;
-  const storedBytes = [...stored.values()].reduce((sum, { size }) => sum + size, 0);
-  const chunks = { ...before.chunks, stored: stored.size };
+  const storedBytes = [...storedChunks.values()].reduce((sum, { size }) => sum + size, 0);
+  const chunks = { ...before.chunks, stored: storedChunks.size };
   await publishProgress(run, { ...before, stage: 'commit', chunks, storedBytes });
 }
 

@@ -28,29 +28,29 @@ import { type ProgressReporter, createProgressReporter } from './progress.ts';
 export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSignal): Promise<void> {
   const { job, metrics, redis, stores, telemetry } = run;
   const { backup, attempt, cluster, store } = job.data;
-  const began = performance.now();
+  const startedAt = performance.now();
   const started = { backup, attempt: attempt!, cluster, store };
   await emitOnce(redis, 'backup.started', started, { traceparent: activeTraceparent() });
   const definition = await readConfirmedDefinition(run);
-  const opened = await stores.open(store, 'backup');
+  const openedStore = await stores.open(store, 'backup');
   const progress = createProgressReporter(run);
   // Stops the listener for stored chunks when this step ends for any reason.
-  const ended = new AbortController();
-  const whileReading = AbortSignal.any([signal, ended.signal]);
+  const readEnd = new AbortController();
+  const whileReading = AbortSignal.any([signal, readEnd.signal]);
   try {
     await inSpan(telemetry.tracer, 'read', { 'kloset.cluster': cluster, 'kloset.store': store }, async () => {
-      const draft = await buildDraft(run, definition, opened, progress, whileReading);
+      const draft = await buildDraft(run, definition, openedStore, progress, whileReading);
       progress.stage('wait');
-      await stageDraft(run, clusterByName(opened.store, opened.ring, cluster), draft, signal);
+      await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
       metrics.streamBytes.add(draft.summary.bytes.stream);
       metrics.rows.add(draft.summary.rows.new, { kind: 'new' });
       metrics.rows.add(draft.summary.rows.total - draft.summary.rows.new, { kind: 'known' });
     });
   } finally {
-    ended.abort();
+    readEnd.abort();
     await progress.end();
   }
-  metrics.stageDuration.record((performance.now() - began) / 1000, { stage: 'read' });
+  metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'read' });
 }
 
 /**
@@ -89,7 +89,7 @@ async function buildDraft(
   signal: AbortSignal,
 ): Promise<SnapshotDraft> {
   const { config, job, log, metrics, redis, registry } = run;
-  const of = { cluster: definition.name, store: definition.store };
+  const logFields = { cluster: definition.name, store: definition.store };
   const { limits, secrets } = config;
   const { credentials, attachments } = await registry.readSecrets(definition);
   const warn = (sentence: string): void => log.warn(sentence);
@@ -108,8 +108,8 @@ async function buildDraft(
     proof: definition.proof,
     isFollowed: definition.followSeconds !== undefined,
     onGap: (gap) => {
-      metrics.followedGaps.add(1, of);
-      return emitOnce(redis, 'cluster.gap', { ...of, ...gap });
+      metrics.followedGaps.add(1, logFields);
+      return emitOnce(redis, 'cluster.gap', { ...logFields, ...gap });
     },
     fullEveryMs: definition.fullEverySeconds && definition.fullEverySeconds * 1000,
     labels: { ...definition.labels, ...job.data.labels },
@@ -148,9 +148,11 @@ function createRemoteSinkFactory(
       onStored: (chunk) => progress.stored(chunk),
       // The job id is unique per attempt and chunk. The first jobs join this trace, and the rest only link to
       // it.
-      addSealJob: (seal) =>
-        traceFanOutJob(seal.chunk.sequence, () =>
-          addChild(parent, chunks, seal, { jobId: `${seal.chunk.attempt}-${seal.chunk.sequence}` }),
+      addSealJob: (encryptionJob) =>
+        traceFanOutJob(encryptionJob.chunk.sequence, () =>
+          addChild(parent, chunks, encryptionJob, {
+            jobId: `${encryptionJob.chunk.attempt}-${encryptionJob.chunk.sequence}`,
+          }),
         ),
     });
 }

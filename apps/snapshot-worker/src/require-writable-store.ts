@@ -18,8 +18,9 @@ export async function requireWritableStore({
   stores,
 }: Pick<BackupRun, 'job' | 'redis' | 'stores'>): Promise<void> {
   const { cluster, store } = job.data;
-  const full = await new FullStores(redis).get(store);
-  if (full !== undefined) throw new StorageError('storage.full', full.error.message, full.error);
+  const fullRecord = await new FullStores(redis).get(store);
+  if (fullRecord !== undefined)
+    throw new StorageError('storage.full', fullRecord.error.message, fullRecord.error);
   if (!PERMISSION_ERRORS.has(parseJobFailure(job)?.code ?? '')) return;
   const { storage, ring } = await stores.open(store, 'backup');
   await probeWrite(storage, clusterPrefix(ring.clusterIdOf(cluster)));

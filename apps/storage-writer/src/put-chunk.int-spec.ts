@@ -79,8 +79,8 @@ await describeWith(requireRedis(), 'an encrypted chunk', (program) => {
       timestamp: Date.now() - 2 * storeOutageMs,
     });
     const take = async (): Promise<Job<PutJob>> => (await queue.getJob(id!))!;
-    const away = `${bench.storeFolder}-away`;
-    await rename(bench.storeFolder, away);
+    const movedFolder = `${bench.storeFolder}-away`;
+    await rename(bench.storeFolder, movedFolder);
     try {
       await expect(run(await take())).rejects.toMatchObject({ code: 'storage.missing', retryable: true });
       const job = await take();
@@ -88,7 +88,7 @@ await describeWith(requireRedis(), 'an encrypted chunk', (program) => {
       await job.updateData({ ...job.data, outageSince });
       await expect(run(await take())).rejects.toMatchObject({ code: 'storage.missing', retryable: false });
     } finally {
-      await rename(away, bench.storeFolder);
+      await rename(movedFolder, bench.storeFolder);
     }
     expect(await run(await take())).toEqual({ outcome: 'stored' });
     await queue.close();

@@ -47,7 +47,7 @@ export async function putChunk(
       await staging.endAttempt(chunk.backup, chunk.attempt);
       return { outcome: 'lost' };
     }
-    const began = performance.now();
+    const startedAt = performance.now();
     try {
       const { storage } = await stores.openWithoutKey(store);
       const outcome = await putObject(storage, chunkName(cluster, digest), bytes, allowed);
@@ -59,7 +59,7 @@ export async function putChunk(
       if (!isStoreOutage(error)) throw error;
       throw outageError(error, await outageDeadline(job, context.storeOutageMs));
     }
-    metrics.stageDuration.record((performance.now() - began) / 1000, { stage: 'put' });
+    metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'put' });
     return { outcome: (await staging.stored(chunk, { digest, size })) ? 'stored' : 'superseded' };
   });
 }
@@ -83,11 +83,11 @@ async function putObject(
 ): Promise<'created' | 'exists'> {
   const outcome = await storage.put(name, bytes, { signal });
   if (outcome === 'created') return outcome;
-  const found = await storage.stat(name, { signal });
-  if (found?.size === bytes.length) return outcome;
+  const objectInfo = await storage.stat(name, { signal });
+  if (objectInfo?.size === bytes.length) return outcome;
   throw new KlosetStoreError(
     'object.malformed',
-    `${name} is in the store already, with ${found?.size ?? 'no'} bytes instead of ${bytes.length}.`,
+    `${name} is in the store already, with ${objectInfo?.size ?? 'no'} bytes instead of ${bytes.length}.`,
     {
       advice: 'Run `etcd-kloset check` on the store, and remove the object that it reports as corrupt.',
       context: { object: name },

@@ -36,13 +36,13 @@ export class PutProcessor extends QueueProcessor {
 
   protected start(): Worker[] {
     const { config, log } = this.boot;
-    const served = servedStores(config);
-    if (served.length === 0)
+    const storesToServe = servedStores(config);
+    if (storesToServe.length === 0)
       log.warn(
         'This worker writes to no store, because no store matches workers.storage.kinds and workers.storage.stores.',
       );
-    this.#probes = served.map(({ name }) => this.#probeWhileFull(name));
-    return served.map(({ name: store, kind }) => {
+    this.#probes = storesToServe.map(({ name }) => this.#probeWhileFull(name));
+    return storesToServe.map(({ name: store, kind }) => {
       const queue = putsQueue({ kind, store });
       log.info('Serving a store.', { store, queue });
       return startQueueWorker(this.boot, queue, config.workers.storage.concurrency, (job, _token, signal) =>

@@ -29,21 +29,21 @@ export async function runScheduledCheck(
 ): Promise<CheckRun> {
   const { store } = job.data;
   const startedAt = new Date(job.timestamp).toISOString();
-  const opened = await stores.open(store, 'keep');
-  const folders = await listClusterIds(opened.store);
+  const openedStore = await stores.open(store, 'keep');
+  const folders = await listClusterIds(openedStore.store);
   const names = new Map(
-    (await listClusters(opened.store, opened.ring)).map((each) => [each.cluster.id, each.name]),
+    (await listClusters(openedStore.store, openedStore.ring)).map((each) => [each.cluster.id, each.name]),
   );
   const clusters: CheckRun['clusters'][number][] = [];
-  const [read, frozen] = [
+  const [readTotals, frozenTotals] = [
     { objects: 0, bytes: 0 },
     { objects: 0, bytes: 0 },
   ];
   let reportFailure: Error | undefined;
   for (const folder of folders) {
-    if (job.attemptsStarted > 1 && (await hasReportSince(opened, folder, job.timestamp))) continue;
-    const result = await checkStore(opened.store, {
-      ring: opened.ring,
+    if (job.attemptsStarted > 1 && (await hasReportSince(openedStore, folder, job.timestamp))) continue;
+    const result = await checkStore(openedStore.store, {
+      ring: openedStore.ring,
       cluster: folder,
       reads: { allWithinMs: config.stores[store]!.maintenance.checkWithin },
       report: true,
@@ -52,21 +52,27 @@ export async function runScheduledCheck(
       temporaryFolder: config.limits.spoolFolder,
     });
     for (const key of ['objects', 'bytes'] as const) {
-      read[key] += result[key];
-      frozen[key] += result.frozen[key];
+      readTotals[key] += result[key];
+      frozenTotals[key] += result.frozen[key];
     }
     const cluster = names.get(folder) ?? folder;
     for (const reason of result.warnings) log.warn('A check reported a warning.', { store, cluster, reason });
     const snapshots = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
-    const found = { cluster, problems: result.problems.length, snapshots };
-    clusters.push({ ...found, at: new Date().toISOString() });
+    const clusterResult = { cluster, problems: result.problems.length, snapshots };
+    clusters.push({ ...clusterResult, at: new Date().toISOString() });
     if (result.sound) continue;
     logProblems(log, store, cluster, result);
-    await emitEvent(redis, 'store.damaged', { ...found, store });
+    await emitEvent(redis, 'store.damaged', { ...clusterResult, store });
   }
   const problems = clusters.reduce((sum, each) => sum + each.problems, 0);
-  await emitEvent(redis, 'store.checked', { store, clusters: folders.length, problems, ...read });
-  const run = { startedAt, finishedAt: new Date().toISOString(), read, frozen, clusters };
+  await emitEvent(redis, 'store.checked', { store, clusters: folders.length, problems, ...readTotals });
+  const run = {
+    startedAt,
+    finishedAt: new Date().toISOString(),
+    read: readTotals,
+    frozen: frozenTotals,
+    clusters,
+  };
   await recordRun(redis, store, 'check', run);
   if (reportFailure === undefined) return run;
   // A storage error would count as an outage, and the job would read the data again at every retry.

@@ -41,8 +41,8 @@ export async function executeOrder(
       now,
     );
   }
-  const arrived = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
-  if (arrived === undefined) {
+  const arrivedAt = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
+  if (arrivedAt === undefined) {
     throw new KlosetStoreError('snapshot.not-found', `There is no snapshot ${snapshot} any more.`, {
       advice:
         task === 'unpin'
@@ -54,7 +54,7 @@ export async function executeOrder(
   // Anomalies, such as a burst of backups, block retention until a user accepts them. Only those up to the snapshot
   // that the user reviewed are accepted, but the normal backup interval is computed from all snapshots.
   const { current } = await planForget(cluster, { rules: { last: -1 }, signal });
-  await acceptSnapshotAnomalies(cluster, { upTo: snapshot, arrived, every: current?.every }, now);
+  await acceptSnapshotAnomalies(cluster, { upTo: snapshot, arrived: arrivedAt, every: current?.every }, now);
 }
 
 function unsignedOrderError(task: OrderKind): PlatformError {

@@ -50,7 +50,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
   let storage: Storage;
   let made: NewStore;
   let boot: Boot;
-  let keeping: MaintenanceProcessor;
+  let processor: MaintenanceProcessor;
   const at = (name: string): string => path.join(folder, name);
 
   beforeAll(async () => {
@@ -68,8 +68,8 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
   });
   const afterRun = async (): Promise<void> => {
     boot.stop.ask();
-    await Promise.all(keeping.workers.map((worker) => worker.close()));
-    await keeping.beforeApplicationShutdown();
+    await Promise.all(processor.workers.map((worker) => worker.close()));
+    await processor.beforeApplicationShutdown();
     await boot.redis.client.flushdb();
     await boot.close();
   };
@@ -98,8 +98,8 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     const log = createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } });
     boot = await createServiceInfrastructure({ service: 'store-keeper', config, log });
     await before?.();
-    keeping = new MaintenanceProcessor(boot);
-    keeping.onApplicationBootstrap();
+    processor = new MaintenanceProcessor(boot);
+    processor.onApplicationBootstrap();
   }
 
   /** Writes hourly snapshots that end just now. @returns their ids */
@@ -240,8 +240,8 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     await backUp('followed', 1);
     const cluster = clusterByName(made.store, made.ring, 'followed');
     const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
-    const stretch = { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 1, times: [] };
-    await putSegment(cluster, stretch, noRows, new Date());
+    const segment = { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 1, times: [] };
+    await putSegment(cluster, segment, noRows, new Date());
     await start({});
     expect((await pruned()).prune).toMatchObject({ freed: { objects: 0 }, stopped: [] });
     expect(await listSegments(cluster)).toHaveLength(1);

@@ -69,12 +69,12 @@ export class MaintenanceProcessor extends QueueProcessor {
 
   protected start(): Worker[] {
     const { config, log, stop, stores } = this.boot;
-    const served = (config.workers.maintenance.stores ?? stores.names)
+    const storesToServe = (config.workers.maintenance.stores ?? stores.names)
       .map((name) => stores.config(name))
       .filter(
         (store) => (store.maintenanceKeyFile ?? store.identityFile ?? store.passphraseFile) !== undefined,
       );
-    if (served.length === 0) {
+    if (storesToServe.length === 0) {
       log.warn('No store is maintained, because none has a maintenance key in the configuration.', {
         advice: 'Create one with `etcd-kloset keys maintenance`, and set stores.NAME.maintenanceKeyFile.',
       });
@@ -82,12 +82,12 @@ export class MaintenanceProcessor extends QueueProcessor {
     const scheduler = keepRunning(
       { name: 'maintenance schedule', log, everyMs: SCHEDULE_INTERVAL_MS },
       async () => {
-        for (const store of served) if (!store.maintenance.paused) await this.#schedule(store);
+        for (const store of storesToServe) if (!store.maintenance.paused) await this.#schedule(store);
       },
     );
     this.#scheduler = scheduler;
     stop.asked.addEventListener('abort', () => void scheduler.stop());
-    return served.map(({ name: store }) => {
+    return storesToServe.map(({ name: store }) => {
       const queue = maintenanceQueue(store);
       log.info('Maintaining a store.', { store, queue });
       const worker = startQueueWorker<typeof queue, unknown>(
@@ -132,10 +132,10 @@ async function queueDueTasks(
   const every: Record<StoreTask, number> = { prune: pruneEvery, check: DAY_MS };
   const now = Date.now();
   for (const task of STORE_TASKS) {
-    const [done, failed] = [last[task], last.failed[task]];
+    const [lastSuccess, failed] = [last[task], last.failed[task]];
     const dueAt = failed
       ? Date.parse(failed.finishedAt) + Math.min(every[task], RETRY_FAILED_AFTER_MS)
-      : Date.parse(done?.startedAt ?? '1970-01-01') + every[task];
+      : Date.parse(lastSuccess?.startedAt ?? '1970-01-01') + every[task];
     if (now >= dueAt) await addUniqueJob(queue, task, { version: 1, store, task });
   }
 }

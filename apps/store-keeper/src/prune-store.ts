@@ -29,7 +29,7 @@ import {
 } from '@etcd-kloset/platform';
 
 type Context = Pick<Boot, 'config' | 'log' | 'metrics' | 'redis' | 'registry' | 'stores'>;
-type Stopped = PruneRun['stopped'][number];
+type StoppedCluster = PruneRun['stopped'][number];
 
 const CLUSTERS_AT_ONCE = 4;
 /** An event lists at most this many snapshot ids. */
@@ -39,7 +39,7 @@ interface Forgotten {
   /** The cluster's name, or its folder if no snapshot reveals the name. */
   readonly name: string;
   readonly snapshots: readonly string[];
-  readonly stopped: Stopped | undefined;
+  readonly stopped: StoppedCluster | undefined;
 }
 
 /**
@@ -55,13 +55,13 @@ interface Forgotten {
 export async function pruneStore(context: Context, store: string, signal: AbortSignal): Promise<PruneRun> {
   const { config, redis, registry, stores } = context;
   const startedAt = new Date().toISOString();
-  const opened = await stores.open(store, 'keep');
-  await requireCurrentMaintenanceKey(opened.store, opened.ring, (reason) => {
+  const openedStore = await stores.open(store, 'keep');
+  await requireCurrentMaintenanceKey(openedStore.store, openedStore.ring, (reason) => {
     context.log.warn('There is a problem with the maintenance key of a store.', { store, reason });
   });
-  const deferringStore = deferMarkersIfFull(opened.store);
+  const deferringStore = deferMarkersIfFull(openedStore.store);
   const definitions = new Map(
-    (await registry.list()).map((cluster) => [opened.ring.clusterIdOf(cluster.name), cluster]),
+    (await registry.list()).map((cluster) => [openedStore.ring.clusterIdOf(cluster.name), cluster]),
   );
   const { retention, retentionFor, maintenance } = config.stores[store]!;
   const isLimited =
@@ -69,11 +69,11 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     retentionFor.length > 0 ||
     Object.values(config.clusters).some((each) => each.store === store && each.retention !== undefined);
   const forgotten = await mapConcurrently(
-    isLimited ? await listClusterIds(opened.store) : [],
+    isLimited ? await listClusterIds(openedStore.store) : [],
     CLUSTERS_AT_ONCE,
     async (folder) => {
       signal.throwIfAborted();
-      const cluster = clusterById(deferringStore, opened.ring, folder);
+      const cluster = clusterById(deferringStore, openedStore.ring, folder);
       return [
         folder,
         await applyRetention(context, store, cluster, definitions.get(folder), signal),
@@ -82,9 +82,11 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
   );
   const names = new Map([
     ...[...definitions].map(([folder, { name }]) => [folder, name] as const),
-    ...forgotten.flatMap(([folder, its]) => (its === undefined ? [] : [[folder, its.name] as const])),
+    ...forgotten.flatMap(([folder, clusterResult]) =>
+      clusterResult === undefined ? [] : [[folder, clusterResult.name] as const],
+    ),
   ]);
-  const { clusters } = await prune(deferringStore, opened.ring, {
+  const { clusters } = await prune(deferringStore, openedStore.ring, {
     keepFollowedMs: maintenance.keepFollowed,
     massDeletion: config.stores[store]!.massDeletion,
     signal,
@@ -93,10 +95,10 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     startedAt,
     finishedAt: new Date().toISOString(),
     ...summarizePrune(clusters),
-    forgotten: forgotten.reduce((sum, [, its]) => sum + (its?.snapshots.length ?? 0), 0),
+    forgotten: forgotten.reduce((sum, [, clusterResult]) => sum + (clusterResult?.snapshots.length ?? 0), 0),
     stopped: [
-      ...forgotten.flatMap(([, its]) => its?.stopped ?? []),
-      ...clusters.flatMap(({ cluster, stopped }): Stopped[] =>
+      ...forgotten.flatMap(([, clusterResult]) => clusterResult?.stopped ?? []),
+      ...clusters.flatMap(({ cluster, stopped }): StoppedCluster[] =>
         stopped === undefined
           ? []
           : [{ cluster: names.get(cluster) ?? cluster, what: 'prune', error: toJobFailure(stopped) }],
@@ -114,7 +116,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     context,
     store,
     run,
-    forgotten.flatMap(([, its]) => its ?? []),
+    forgotten.flatMap(([, clusterResult]) => clusterResult ?? []),
   );
   await recordRun(redis, store, 'prune', run);
   return run;
@@ -125,24 +127,24 @@ async function applyRetention(
   context: Context,
   store: string,
   cluster: Cluster,
-  known: RegisteredCluster | undefined,
+  knownDefinition: RegisteredCluster | undefined,
   signal: AbortSignal,
 ): Promise<Forgotten | undefined> {
   const { config, log, redis, registry } = context;
-  let name = known?.name ?? cluster.id;
+  let name = knownDefinition?.name ?? cluster.id;
   let plan: ForgetPlan;
   try {
-    let planned = await planRetention(context, store, cluster, known, signal);
-    if (planned === undefined) return undefined;
-    name = known?.name ?? readClusterName(cluster, planned.plan);
-    if (planned.plan.decisions.some(({ keep }) => !keep)) {
+    let retentionPlan = await planRetention(context, store, cluster, knownDefinition, signal);
+    if (retentionPlan === undefined) return undefined;
+    name = knownDefinition?.name ?? readClusterName(cluster, retentionPlan.plan);
+    if (retentionPlan.plan.decisions.some(({ keep }) => !keep)) {
       // Redis may have an outdated definition, whose labels select another policy.
-      const certain = await registry.getFromStore(name);
-      if (!isDeepStrictEqual(selectRetentionRules(config, store, certain), planned.rules))
-        planned = await planRetention(context, store, cluster, certain, signal);
-      if (planned === undefined) return undefined;
+      const storedDefinition = await registry.getFromStore(name);
+      if (!isDeepStrictEqual(selectRetentionRules(config, store, storedDefinition), retentionPlan.rules))
+        retentionPlan = await planRetention(context, store, cluster, storedDefinition, signal);
+      if (retentionPlan === undefined) return undefined;
     }
-    plan = planned.plan;
+    plan = retentionPlan.plan;
   } catch (error) {
     if (!isStoreOutage(error)) throw error;
     log.warn('Retention is skipped for a cluster while a store is unavailable.', {
@@ -159,7 +161,7 @@ async function applyRetention(
   return { name, snapshots, stopped: undefined };
 }
 
-function describeRetentionStop(cluster: string, { code, message }: RetentionAnomaly): Stopped {
+function describeRetentionStop(cluster: string, { code, message }: RetentionAnomaly): StoppedCluster {
   const advice = `Review GET /v1/clusters/${encodeURIComponent(cluster)}/retention. If the snapshots are legitimate, accept them there.`;
   return { cluster, what: 'forget', error: { code, message, advice } };
 }
@@ -176,14 +178,14 @@ function readClusterName({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 
 
 function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'removed' | 'freed' | 'waiting'> {
   const freed = { objects: 0, bytes: 0 };
-  const waiting = new Map<string, PruneRun['waiting'][number]>();
+  const waitingClusters = new Map<string, PruneRun['waiting'][number]>();
   for (const cluster of clusters) {
     freed.objects += cluster.freed.objects;
     freed.bytes += cluster.freed.bytes;
     for (const { why, objects, bytes, from } of cluster.waiting) {
-      const before = waiting.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
+      const before = waitingClusters.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
       const [earliest] = [before.from, from?.toISOString()].filter((time) => time !== undefined).sort();
-      waiting.set(why, {
+      waitingClusters.set(why, {
         why,
         objects: before.objects + objects,
         bytes: before.bytes + bytes,
@@ -192,7 +194,7 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
     }
   }
   const removed = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
-  return { removed, freed, waiting: [...waiting.values()] };
+  return { removed, freed, waiting: [...waitingClusters.values()] };
 }
 
 /**
@@ -206,22 +208,22 @@ async function emitPruneEvents(
 ): Promise<void> {
   for (const { name: cluster, snapshots } of forgotten) {
     if (snapshots.length === 0) continue;
-    const named = snapshots.slice(0, MAX_EVENT_SNAPSHOTS);
+    const listedSnapshots = snapshots.slice(0, MAX_EVENT_SNAPSHOTS);
     await emitEvent(redis, 'snapshots.forgotten', {
       cluster,
       store,
       count: snapshots.length,
-      snapshots: named,
+      snapshots: listedSnapshots,
     });
   }
   if (freed.objects > 0) metrics.freedBytes.add(freed.bytes, { store });
   if (freed.objects > 0) await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
-  const stopReasonKey = ({ cluster, error }: Stopped): string => `${cluster} ${error.code}`;
+  const stopReasonKey = ({ cluster, error }: StoppedCluster): string => `${cluster} ${error.code}`;
   const before = (await lastRuns(redis, store)).prune?.stopped ?? [];
-  const known = new Set(before.map(stopReasonKey));
+  const knownReasons = new Set(before.map(stopReasonKey));
   for (const each of stopped) {
     const { cluster, error } = each;
-    if (!known.has(stopReasonKey(each)))
+    if (!knownReasons.has(stopReasonKey(each)))
       await emitEvent(redis, 'retention.stopped', { cluster, store, error });
   }
   const still = new Set(stopped.map(({ cluster }) => cluster));

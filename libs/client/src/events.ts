@@ -72,7 +72,7 @@ export async function* events(
 }
 
 async function openEventStream(
-  { url, key, fetch: own = fetch }: ClientOptions,
+  { url, key, fetch: fetchFunction = fetch }: ClientOptions,
   { types = [], cluster }: EventsOptions,
   after: string | undefined,
   signal: AbortSignal,
@@ -85,7 +85,9 @@ async function openEventStream(
     accept: 'text/event-stream',
     ...(after === undefined ? {} : { 'last-event-id': after }),
   };
-  const answer = await own(new Request(`${url.replace(/\/$/, '')}/v1/events${search}`, { headers, signal }));
+  const answer = await fetchFunction(
+    new Request(`${url.replace(/\/$/, '')}/v1/events${search}`, { headers, signal }),
+  );
   if (answer.ok && answer.body !== null) return answer.body;
   throw new ApiProblem(
     answer,

@@ -33,7 +33,7 @@ function simplifyMessage(message: string): string {
     message
       .replace(
         /(?:[0-9A-F]+:)?error:[0-9A-F]+:[^:\n]*:[^:\n]*:([^:\n]*)(?::[^:\n]*:\d+:[^\n)]*)?\n?/gi,
-        (whole, reason: string) => (reason.trim() === '' ? whole : reason),
+        (matchedText, reason: string) => (reason.trim() === '' ? matchedText : reason),
       )
       // Remove empty lines, but keep the indentation of lists.
       .replace(/\s*\n(?:[ \t]*\n)*/g, '\n')

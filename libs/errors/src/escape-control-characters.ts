@@ -21,7 +21,7 @@ const JOINER = [
 const UNSAFE_CHARACTERS = new RegExp(`[\\p{Cc}\\p{Cf}\\u2028\\u2029](?<!${JOINER})`, 'gu');
 
 /** The fast path: nearly all text is printable ASCII. */
-const PLAIN = /^[\n -~]*$/;
+const PLAIN_ASCII = /^[\n -~]*$/;
 
 /**
  * Makes text safe to print to a terminal, by replacing control and format characters other than line feeds
@@ -30,7 +30,7 @@ const PLAIN = /^[\n -~]*$/;
  * its parsed value.
  */
 export function printable(text: string): string {
-  if (PLAIN.test(text)) return text;
+  if (PLAIN_ASCII.test(text)) return text;
   return text.replace(UNSAFE_CHARACTERS, (character) =>
     character === '\n' ? character : escapeCharacter(character),
   );

@@ -1,29 +1,32 @@
-/** Returns the name in `known` that the user probably meant by `given`, or undefined if none is close. */
-export function suggestClosestName(given: string, known: readonly string[]): string | undefined {
-  const wanted = given.toLowerCase();
+/** Returns the name in `knownNames` that the user probably meant by `givenName`, or undefined if none is close. */
+export function suggestClosestName(givenName: string, knownNames: readonly string[]): string | undefined {
+  const lowerCaseName = givenName.toLowerCase();
   // A prefix match comes first, for example `password` for `passwordFile`.
-  const longer = known.filter((name) => wanted.length > 2 && name.toLowerCase().startsWith(wanted));
+  const longer = knownNames.filter(
+    (name) => lowerCaseName.length > 2 && name.toLowerCase().startsWith(lowerCaseName),
+  );
   if (longer.length > 0) return longer[0];
-  const maxEdits = Math.max(1, Math.floor(given.length / 3));
-  let best: { readonly name: string; readonly edits: number } | undefined;
-  for (const name of known) {
-    const edits = editDistance(wanted, name.toLowerCase());
-    if (edits <= maxEdits && (best === undefined || edits < best.edits)) best = { name, edits };
+  const maxEdits = Math.max(1, Math.floor(givenName.length / 3));
+  let closestMatch: { readonly name: string; readonly edits: number } | undefined;
+  for (const name of knownNames) {
+    const edits = editDistance(lowerCaseName, name.toLowerCase());
+    if (edits <= maxEdits && (closestMatch === undefined || edits < closestMatch.edits))
+      closestMatch = { name, edits };
   }
-  return best?.name;
+  return closestMatch?.name;
 }
 
 /**
  * Counts the insertions, deletions, substitutions and swaps of adjacent letters that turn one string into the
  * other.
  */
-function editDistance(one: string, other: string): number {
-  const rows: number[][] = [Array.from({ length: other.length + 1 }, (_, index) => index)];
-  for (let i = 1; i <= one.length; i += 1) {
+function editDistance(first: string, second: string): number {
+  const rows: number[][] = [Array.from({ length: second.length + 1 }, (_, index) => index)];
+  for (let i = 1; i <= first.length; i += 1) {
     const row = [i];
-    for (let j = 1; j <= other.length; j += 1) {
-      const isSame = one[i - 1] === other[j - 1];
-      const isSwap = i > 1 && j > 1 && one[i - 1] === other[j - 2] && one[i - 2] === other[j - 1];
+    for (let j = 1; j <= second.length; j += 1) {
+      const isSame = first[i - 1] === second[j - 1];
+      const isSwap = i > 1 && j > 1 && first[i - 1] === second[j - 2] && first[i - 2] === second[j - 1];
       row.push(
         Math.min(
           rows[i - 1]![j - 1]! + (isSame ? 0 : 1),
@@ -35,5 +38,5 @@ function editDistance(one: string, other: string): number {
     }
     rows.push(row);
   }
-  return rows[one.length]![other.length]!;
+  return rows[first.length]![second.length]!;
 }

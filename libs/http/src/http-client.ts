@@ -43,7 +43,7 @@ type RoutedOptions = https.RequestOptions & { readonly prepare?: () => Promise<C
 class PreparingAgent extends https.Agent {
   override createConnection(options: RoutedOptions, connected: ConnectionCallback): undefined {
     options.prepare!()
-      .then((prepared) => super.createConnection({ ...options, ...prepared }))
+      .then((preparedOptions) => super.createConnection({ ...options, ...preparedOptions }))
       .then(
         (socket) => connected(null, socket!),
         (error: unknown) => connected(error as Error, undefined as never),

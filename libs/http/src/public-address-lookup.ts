@@ -11,8 +11,8 @@ const resolveBySystem: Resolve = (hostname) => systemLookup(hostname, { all: tru
 
 /** Throws if the host of a URL is a private IP address. Host names are checked later, by the lookup. */
 export function assertPublicHost(host: string): void {
-  const bare = host.replace(/^\[(.*)\]$/s, '$1');
-  if (isIP(bare) !== 0 && !isPublicAddress(bare)) throw forbiddenAddressError(bare, bare);
+  const bareHost = host.replace(/^\[(.*)\]$/s, '$1');
+  if (isIP(bareHost) !== 0 && !isPublicAddress(bareHost)) throw forbiddenAddressError(bareHost, bareHost);
 }
 
 /**
@@ -70,10 +70,10 @@ function assertPublicAddresses(hostname: string, addresses: readonly LookupAddre
 }
 
 function forbiddenAddressError(host: string, address: string): HttpError {
-  const is = host === address ? `${host} is` : `${host} has the address ${address}, which is`;
+  const subject = host === address ? `${host} is` : `${host} has the address ${address}, which is`;
   return new HttpError(
     'http.forbidden-address',
-    `The webhook address is not allowed: ${is} not a public address.`,
+    `The webhook address is not allowed: ${subject} not a public address.`,
     {
       advice: 'If the receiver is in your own network, set allowPrivate: true for this webhook.',
       context: { host },
@@ -121,12 +121,12 @@ const notPublicV6 = buildBlockList(NOT_PUBLIC_IPV6, 'ipv6');
 /** Whether the text is an IP address on the public internet. Returns false for invalid addresses. */
 export function isPublicAddress(address: string): boolean {
   // A scope, as in fe80::1%eth0, is not part of the address.
-  const bare = address.replace(/%.*$/s, '');
-  switch (isIP(bare)) {
+  const bareAddress = address.replace(/%.*$/s, '');
+  switch (isIP(bareAddress)) {
     case 4:
-      return !notPublicV4.check(bare, 'ipv4');
+      return !notPublicV4.check(bareAddress, 'ipv4');
     case 6:
-      return globalV6.check(bare, 'ipv6') && !notPublicV6.check(bare, 'ipv6');
+      return globalV6.check(bareAddress, 'ipv6') && !notPublicV6.check(bareAddress, 'ipv6');
     default:
       return false;
   }

@@ -4,15 +4,15 @@ import { eventSchemas, parseEvent, verifyWebhook } from '@etcd-kloset/jobs';
 
 const secret = process.env['WEBHOOK_SECRET'] ?? '';
 if (secret === '') throw new Error('WEBHOOK_SECRET must hold the secret of the webhook.');
-const seen = new Set<string>();
+const seenIds = new Set<string>();
 
 function handleWebhook(body: Buffer, header?: string | string[]): number {
   if (!verifyWebhook({ secret, header, body })) return 401;
   const value = JSON.parse(body.toString()) as { type: string };
   if (!Object.hasOwn(eventSchemas, value.type)) return 204; // accept event types of newer versions
   const { type, subject, id } = parseEvent(value);
-  if (!seen.has(id)) console.log(type, subject, id);
-  seen.add(id);
+  if (!seenIds.has(id)) console.log(type, subject, id);
+  seenIds.add(id);
   return 204;
 }
 

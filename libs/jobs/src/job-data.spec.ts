@@ -5,9 +5,9 @@ describe('job data', () => {
   it('loses the fields that a newer version added when a worker receives it', () => {
     const backup = sampleBackupJob();
     expect(validateReceivedJobData('backups', { ...backup, priority: 'high' })).toEqual(backup);
-    const seal = sampleSealJob();
-    const newer = { ...seal, chunk: { ...seal.chunk, part: 1 }, hint: {} };
-    expect(validateReceivedJobData('chunks', newer)).toEqual(seal);
+    const encryptionJob = sampleSealJob();
+    const newer = { ...encryptionJob, chunk: { ...encryptionJob.chunk, part: 1 }, hint: {} };
+    expect(validateReceivedJobData('chunks', newer)).toEqual(encryptionJob);
     expect(newer.chunk.part).toBe(1);
   });
 

@@ -68,9 +68,9 @@ export function checkJobData<Kind extends QueueKind>(kind: Kind, data: unknown):
       context: { bytes },
     });
   }
-  const checked = SCHEMAS[kind].safeParse(data);
-  if (checked.success) return checked.data;
-  const issues = checked.error.issues.slice(0, 5).map(({ path, message }) => {
+  const parseResult = SCHEMAS[kind].safeParse(data);
+  if (parseResult.success) return parseResult.data;
+  const issues = parseResult.error.issues.slice(0, 5).map(({ path, message }) => {
     return path.length === 0 ? message : `${path.join('.')}: ${message}`;
   });
   throw new JobsError('job.invalid', `A job of the queue ${kind} is not valid: ${issues.join('; ')}.`, {
@@ -85,11 +85,11 @@ export function checkJobData<Kind extends QueueKind>(kind: Kind, data: unknown):
  */
 export function validateReceivedJobData<Kind extends QueueKind>(kind: Kind, data: unknown): JobData[Kind] {
   const issues = kind === 'requests' ? [] : (SCHEMAS[kind].safeParse(data).error?.issues ?? []);
-  const known = structuredClone(data);
+  const knownData = structuredClone(data);
   for (const issue of issues) {
     if (issue.code !== 'unrecognized_keys') continue;
-    const owner = issue.path.reduce((at, key) => (at as Record<PropertyKey, unknown>)[key], known);
+    const owner = issue.path.reduce((at, key) => (at as Record<PropertyKey, unknown>)[key], knownData);
     for (const key of issue.keys) Reflect.deleteProperty(owner as object, key);
   }
-  return checkJobData(kind, known);
+  return checkJobData(kind, knownData);
 }

@@ -12,15 +12,15 @@ export function isObject(json: Json | undefined): json is JsonObject {
 
 /** Returns the value at a path, or `undefined` if there is none. */
 export function getAtPath(json: Json | undefined, ...path: readonly string[]): Json | undefined {
-  let found = json;
-  for (const name of path) found = isObject(found) && Object.hasOwn(found, name) ? found[name] : undefined;
-  return found;
+  let value = json;
+  for (const name of path) value = isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+  return value;
 }
 
 /** Returns the string at a path, or an empty string if there is none. */
 export function getStringAtPath(json: Json | undefined, ...path: readonly string[]): string {
-  const found = getAtPath(json, ...path);
-  return typeof found === 'string' ? found : '';
+  const value = getAtPath(json, ...path);
+  return typeof value === 'string' ? value : '';
 }
 
 /** Looks up an untrusted name, such as `constructor`, without hitting the prototype. */
@@ -51,7 +51,7 @@ export function parseJson(text: string): Json {
 
 function isWithinDepth(json: Json, maxDepth: number): boolean {
   if (typeof json !== 'object' || json === null) return true;
-  return maxDepth > 0 && Object.values(json).every((below) => isWithinDepth(below, maxDepth - 1));
+  return maxDepth > 0 && Object.values(json).every((child) => isWithinDepth(child, maxDepth - 1));
 }
 
 function reviveBigInteger(_: string, value: Json, { source }: { source?: string } = {}): Json {
@@ -68,16 +68,16 @@ function formatJson(json: Json, indent: string, line: string): string {
   if (typeof json === 'bigint') return String(json);
   if (typeof json !== 'object' || json === null) return JSON.stringify(json);
   const isList = Array.isArray(json);
-  const below = line + indent;
+  const childIndent = line + indent;
   const items = isList
-    ? (json as readonly Json[]).map((item) => formatJson(item, indent, below))
+    ? (json as readonly Json[]).map((item) => formatJson(item, indent, childIndent))
     : Object.entries(json).map(
         ([name, item]) =>
-          `${JSON.stringify(name)}:${indent === '' ? '' : ' '}${formatJson(item, indent, below)}`,
+          `${JSON.stringify(name)}:${indent === '' ? '' : ' '}${formatJson(item, indent, childIndent)}`,
       );
   const [open, close] = isList ? '[]' : '{}';
   if (items.length === 0) return `${open}${close}`;
   return indent === ''
     ? `${open}${items.join(',')}${close}`
-    : `${open}${below}${items.join(`,${below}`)}${line}${close}`;
+    : `${open}${childIndent}${items.join(`,${childIndent}`)}${line}${close}`;
 }

@@ -55,7 +55,7 @@ function formatKey(name: string, indent: string): string {
 const CONTROL_CHARACTER = /[\p{Cc}\p{Cf}\u2028\u2029\ufffe\uffff]/u;
 const CONTROL_CHARACTERS = new RegExp(CONTROL_CHARACTER, 'gu');
 /** Matches a string that does not start with a YAML indicator and contains neither `: ` nor ` #`. */
-const PLAIN =
+const PLAIN_SCALAR =
   /^(?!---|\.\.\.)(?:[\p{L}\p{N}_./$(;^\\+]|-(?=[^\s]))(?:[^\s:#]|:(?=[^\s])| +(?=[^\s#])|(?<=[^\s])#)*$/u;
 const WORD = /^(?:y|n|yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan|_*))$/i;
 const NUMBER =
@@ -64,7 +64,7 @@ const TIME = /^\d{4}-\d\d?-\d\d?/;
 
 function formatString(value: string): string {
   const isPlain =
-    PLAIN.test(value) &&
+    PLAIN_SCALAR.test(value) &&
     !CONTROL_CHARACTER.test(value) &&
     !WORD.test(value) &&
     !NUMBER.test(value) &&
@@ -81,14 +81,19 @@ function escapeCharacter(character: string): string {
 
 /** Whether a multi-line string can be written as a literal block. */
 function fitsLiteralBlock(text: string): boolean {
-  return /^\S/.test(text) && text.includes('\n') && !/(?:^|\n)[ \t]+$/.test(text) && !HIDDEN.test(text);
+  return (
+    /^\S/.test(text) &&
+    text.includes('\n') &&
+    !/(?:^|\n)[ \t]+$/.test(text) &&
+    !INVISIBLE_CHARACTERS.test(text)
+  );
 }
 
-const HIDDEN = /[^\P{Cc}\n\t]|[\p{Cf}\p{Cs}\u2028\u2029\ufffe\uffff]/u;
+const INVISIBLE_CHARACTERS = /[^\P{Cc}\n\t]|[\p{Cf}\p{Cs}\u2028\u2029\ufffe\uffff]/u;
 
 function formatBlock(text: string, indent: string): string {
-  const ending = /\n*$/.exec(text)![0].length;
-  const mark = ['|-', '|'][ending] ?? '|+';
-  const lines = (ending === 0 ? text : text.slice(0, -1)).split('\n');
+  const trailingNewlines = /\n*$/.exec(text)![0].length;
+  const mark = ['|-', '|'][trailingNewlines] ?? '|+';
+  const lines = (trailingNewlines === 0 ? text : text.slice(0, -1)).split('\n');
   return [mark, ...lines.map((line) => (line === '' ? '' : indent + line))].join('\n');
 }

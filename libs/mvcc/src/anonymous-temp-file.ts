@@ -17,16 +17,16 @@ import path from 'node:path';
  * disappears however the process ends. The caller closes the descriptor.
  */
 export function openPrivateFile(folder: string): number {
-  const own = mkdtempSync(path.join(folder, 'etcd-kloset-'));
-  const file = path.join(own, 'spool');
+  const privateFolder = mkdtempSync(path.join(folder, 'etcd-kloset-'));
+  const file = path.join(privateFolder, 'spool');
   let fd: number | undefined;
   try {
     fd = openSync(file, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o600);
-    rmSync(own, { recursive: true });
+    rmSync(privateFolder, { recursive: true });
     return fd;
   } catch (error) {
     if (fd !== undefined) closeSync(fd);
-    rmSync(own, { recursive: true, force: true });
+    rmSync(privateFolder, { recursive: true, force: true });
     throw error;
   }
 }
@@ -60,16 +60,16 @@ function listOpenDescriptors(): string[] {
 
 /** Writes all of `bytes` at `position`. */
 export function writeFully(fd: number, bytes: Uint8Array, position: number): void {
-  for (let done = 0; done < bytes.length;) {
-    done += writeSync(fd, bytes, done, bytes.length - done, position + done);
+  for (let bytesDone = 0; bytesDone < bytes.length;) {
+    bytesDone += writeSync(fd, bytes, bytesDone, bytes.length - bytesDone, position + bytesDone);
   }
 }
 
-/** Fills `into` with the bytes at `position`. Throws if the file ends too early. */
-export function readFully(fd: number, into: Uint8Array, position: number): void {
-  for (let done = 0; done < into.length;) {
-    const got = readSync(fd, into, done, into.length - done, position + done);
-    if (got === 0) throw new Error('a temporary file is shorter than what was written to it');
-    done += got;
+/** Fills `target` with the bytes at `position`. Throws if the file ends too early. */
+export function readFully(fd: number, target: Uint8Array, position: number): void {
+  for (let bytesDone = 0; bytesDone < target.length;) {
+    const bytesRead = readSync(fd, target, bytesDone, target.length - bytesDone, position + bytesDone);
+    if (bytesRead === 0) throw new Error('a temporary file is shorter than what was written to it');
+    bytesDone += bytesRead;
   }
 }

@@ -35,16 +35,16 @@ export function hashKV(rows: RowSequence, revision: number, compactRevisions: re
 /**
  * Like {@link hashKV}, but yields regularly so that the caller can keep the event loop responsive. Tens of
  * millions of rows take half a minute.
- * @param known the rows that are the newest version of a key that is live at `revision`, if the caller
+ * @param knownPositions the rows that are the newest version of a key that is live at `revision`, if the caller
  * already knows them. By default they are determined from the key hashes.
  */
 export function* hashKVInSteps(
   rows: RowSequence,
   revision: number,
   compactRevisions: readonly number[],
-  known?: PositionSet,
+  knownPositions?: PositionSet,
 ): Steps<number[]> {
-  const newest = known ?? (yield* findNewestLiveRows(rows, revision));
+  const newest = knownPositions ?? (yield* findNewestLiveRows(rows, revision));
   const crcs = compactRevisions.map(() => SEED);
   let position = 0;
   for (const batch of rows.batches()) {
@@ -126,9 +126,9 @@ function* markNewestRows(
       if (passes > 1 && high % passes !== pass) continue;
       let slot = low & mask;
       while (newest[slot] !== 0 && (lows[slot] !== low || highs[slot] !== high)) slot = (slot + 1) & mask;
-      const older = newest[slot]! - 1;
-      if (older >= 0 && bits[older >>> 3]! & (1 << (older & 7))) {
-        bits[older >>> 3]! &= ~(1 << (older & 7));
+      const olderPosition = newest[slot]! - 1;
+      if (olderPosition >= 0 && bits[olderPosition >>> 3]! & (1 << (olderPosition & 7))) {
+        bits[olderPosition >>> 3]! &= ~(1 << (olderPosition & 7));
         count--;
       }
       lows[slot] = low;

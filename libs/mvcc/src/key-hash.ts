@@ -74,8 +74,8 @@ export class KeyMap<Value> {
   }
 }
 
-function rotateLeft(x: number, by: number): number {
-  return (x << by) | (x >>> (32 - by));
+function rotateLeft(x: number, bits: number): number {
+  return (x << bits) | (x >>> (32 - bits));
 }
 
 function finalizeHash(x: number): number {

@@ -37,7 +37,7 @@ export function emptyFields(): KeyValueFields {
 }
 
 /**
- * Parses `bytes[start, end)` into `out` if it is canonical, which means that encoding the fields again gives
+ * Parses `bytes[start, end)` into `fields` if it is canonical, which means that encoding the fields again gives
  * identical bytes: fields in ascending order, no default values, shortest varints, and no number above 2^53
  * except the lease. Otherwise it returns false, and the caller must store the row verbatim.
  */
@@ -45,9 +45,9 @@ export function parseCanonicalKeyValue(
   bytes: Uint8Array,
   start: number,
   end: number,
-  out: KeyValueFields,
+  fields: KeyValueFields,
 ): boolean {
-  resetFields(out, start);
+  resetFields(fields, start);
   const at = { position: start, end };
   let lastTag = 0;
   while (at.position < end) {
@@ -58,22 +58,22 @@ export function parseCanonicalKeyValue(
       const length = readVarint(bytes, at);
       if (length <= 0 || length > end - at.position) return false;
       if (tag === KEY) {
-        out.keyStart = at.position;
-        out.keyEnd = at.position + length;
+        fields.keyStart = at.position;
+        fields.keyEnd = at.position + length;
       } else {
-        out.valueStart = at.position;
-        out.valueEnd = at.position + length;
+        fields.valueStart = at.position;
+        fields.valueEnd = at.position + length;
       }
       at.position += length;
     } else if (tag === LEASE) {
-      out.lease = readVarint64(bytes, at);
-      if (out.lease <= NO_LEASE) return false;
+      fields.lease = readVarint64(bytes, at);
+      if (fields.lease <= NO_LEASE) return false;
     } else {
       const value = readVarint(bytes, at);
       if (value <= 0) return false;
-      if (tag === CREATE_REVISION) out.createRevision = value;
-      else if (tag === MOD_REVISION) out.modRevision = value;
-      else if (tag === VERSION) out.version = value;
+      if (tag === CREATE_REVISION) fields.createRevision = value;
+      else if (tag === MOD_REVISION) fields.modRevision = value;
+      else if (tag === VERSION) fields.version = value;
       else return false;
     }
   }
@@ -90,10 +90,10 @@ export function findUserKey(
   bytes: Uint8Array,
   start: number,
   end: number,
-  out: { keyStart: number; keyEnd: number },
+  fields: { keyStart: number; keyEnd: number },
 ): boolean {
-  out.keyStart = start;
-  out.keyEnd = start;
+  fields.keyStart = start;
+  fields.keyEnd = start;
   const at = { position: start, end };
   while (at.position < end) {
     const tag = readVarint(bytes, at);
@@ -105,8 +105,8 @@ export function findUserKey(
       const length = readVarint(bytes, at);
       if (length < 0 || length > end - at.position) return false;
       if (tag === KEY) {
-        out.keyStart = at.position;
-        out.keyEnd = at.position + length;
+        fields.keyStart = at.position;
+        fields.keyEnd = at.position + length;
         return true;
       }
       at.position += length;
@@ -133,9 +133,9 @@ export function keyValueSize(
   );
 }
 
-/** Writes a KeyValue in canonical form at `offset` of `out`; returns the offset after it. */
+/** Writes a KeyValue in canonical form at `offset` of `output`; returns the offset after it. */
 export function writeKeyValue(
-  out: Uint8Array,
+  output: Uint8Array,
   offset: number,
   key: Uint8Array,
   numbers: { createRevision: number; modRevision: number; version: number; lease: bigint },
@@ -143,45 +143,45 @@ export function writeKeyValue(
 ): number {
   let at = offset;
   if (key.length > 0) {
-    out[at++] = KEY;
-    at = writeVarint(out, at, key.length);
-    out.set(key, at);
+    output[at++] = KEY;
+    at = writeVarint(output, at, key.length);
+    output.set(key, at);
     at += key.length;
   }
   if (numbers.createRevision !== 0) {
-    out[at++] = CREATE_REVISION;
-    at = writeVarint(out, at, numbers.createRevision);
+    output[at++] = CREATE_REVISION;
+    at = writeVarint(output, at, numbers.createRevision);
   }
   if (numbers.modRevision !== 0) {
-    out[at++] = MOD_REVISION;
-    at = writeVarint(out, at, numbers.modRevision);
+    output[at++] = MOD_REVISION;
+    at = writeVarint(output, at, numbers.modRevision);
   }
   if (numbers.version !== 0) {
-    out[at++] = VERSION;
-    at = writeVarint(out, at, numbers.version);
+    output[at++] = VERSION;
+    at = writeVarint(output, at, numbers.version);
   }
   if (value.length > 0) {
-    out[at++] = VALUE;
-    at = writeVarint(out, at, value.length);
-    out.set(value, at);
+    output[at++] = VALUE;
+    at = writeVarint(output, at, value.length);
+    output.set(value, at);
     at += value.length;
   }
   if (numbers.lease !== NO_LEASE) {
-    out[at++] = LEASE;
+    output[at++] = LEASE;
     let rest = BigInt.asUintN(64, numbers.lease);
     while (rest > 0x7fn) {
-      out[at++] = Number(rest & 0x7fn) | 0x80;
+      output[at++] = Number(rest & 0x7fn) | 0x80;
       rest >>= 7n;
     }
-    out[at++] = Number(rest);
+    output[at++] = Number(rest);
   }
   return at;
 }
 
-function resetFields(out: KeyValueFields, start: number): void {
-  out.keyStart = out.keyEnd = out.valueStart = out.valueEnd = start;
-  out.createRevision = out.modRevision = out.version = 0;
-  out.lease = NO_LEASE;
+function resetFields(fields: KeyValueFields, start: number): void {
+  fields.keyStart = fields.keyEnd = fields.valueStart = fields.valueEnd = start;
+  fields.createRevision = fields.modRevision = fields.version = 0;
+  fields.lease = NO_LEASE;
 }
 
 interface Cursor {
@@ -236,13 +236,13 @@ function varint64Size(value: bigint): number {
   return size;
 }
 
-function writeVarint(out: Uint8Array, offset: number, value: number): number {
+function writeVarint(output: Uint8Array, offset: number, value: number): number {
   let at = offset;
   let rest = value;
   while (rest >= 128) {
-    out[at++] = (rest % 128) | 0x80;
+    output[at++] = (rest % 128) | 0x80;
     rest = Math.floor(rest / 128);
   }
-  out[at++] = rest;
+  output[at++] = rest;
   return at;
 }

@@ -83,11 +83,11 @@ export class LiveKeys {
     let [onlyHere, changed, inBoth] = [0, 0, 0];
     for (const [slot, state] of this.#state.entries()) {
       if (!isAlive(state)) continue;
-      const other = actual.#state[actual.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
-      if (!isAlive(other)) onlyHere++;
+      const actualState = actual.#state[actual.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
+      if (!isAlive(actualState)) onlyHere++;
       else {
         inBoth++;
-        if (other !== state) changed++;
+        if (actualState !== state) changed++;
       }
     }
     const aliveThere = actual.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);

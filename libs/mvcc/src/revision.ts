@@ -46,21 +46,21 @@ export function readSubRevision(bytes: Uint8Array, start: number): number {
   return readU32(bytes, start + 13);
 }
 
-/** Writes a revision key at `offset` of `out`; returns its size. */
+/** Writes a revision key at `offset` of `output`; returns its size. */
 export function writeRevisionKey(
-  out: Uint8Array,
+  output: Uint8Array,
   offset: number,
   main: number,
   sub: number,
   tombstone: boolean,
 ): number {
-  writeU32(out, offset, Math.floor(main / 0x1_0000_0000));
-  writeU32(out, offset + 4, main >>> 0);
-  out[offset + 8] = UNDERSCORE;
-  writeU32(out, offset + 9, 0);
-  writeU32(out, offset + 13, sub);
+  writeU32(output, offset, Math.floor(main / 0x1_0000_0000));
+  writeU32(output, offset + 4, main >>> 0);
+  output[offset + 8] = UNDERSCORE;
+  writeU32(output, offset + 9, 0);
+  writeU32(output, offset + 13, sub);
   if (!tombstone) return REVISION_KEY_SIZE;
-  out[offset + 17] = TOMBSTONE_MARK;
+  output[offset + 17] = TOMBSTONE_MARK;
   return TOMBSTONE_KEY_SIZE;
 }
 
@@ -68,9 +68,9 @@ function readU32(bytes: Uint8Array, at: number): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 }
 
-function writeU32(out: Uint8Array, at: number, value: number): void {
-  out[at] = value >>> 24;
-  out[at + 1] = value >>> 16;
-  out[at + 2] = value >>> 8;
-  out[at + 3] = value;
+function writeU32(output: Uint8Array, at: number, value: number): void {
+  output[at] = value >>> 24;
+  output[at + 1] = value >>> 16;
+  output[at + 2] = value >>> 8;
+  output[at + 3] = value;
 }

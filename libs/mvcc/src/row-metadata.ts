@@ -135,20 +135,20 @@ export class RowLog {
 
   /** Returns a copy of the rows `[start, start + count)`. */
   read(start: number, count: number): RowBatch {
-    const out = new Uint8Array(count * ROW_BYTES);
-    this.readInto(start, count, out, 0);
-    return createRowBatch(out.buffer, 0, count);
+    const output = new Uint8Array(count * ROW_BYTES);
+    this.readInto(start, count, output, 0);
+    return createRowBatch(output.buffer, 0, count);
   }
 
-  /** Copies rows `[start, start + count)` to `offset` of `out`. */
-  readInto(start: number, count: number, out: Uint8Array, offset: number): void {
+  /** Copies rows `[start, start + count)` to `offset` of `output`. */
+  readInto(start: number, count: number, output: Uint8Array, offset: number): void {
     let row = start;
     let at = offset;
     while (row < start + count) {
       const block = Math.floor(row / BLOCK_ROWS);
       const inBlock = row - block * BLOCK_ROWS;
       const take = Math.min(start + count - row, BLOCK_ROWS - inBlock);
-      this.#copy(block, inBlock, take, out, at);
+      this.#copy(block, inBlock, take, output, at);
       row += take;
       at += take * ROW_BYTES;
     }
@@ -173,17 +173,17 @@ export class RowLog {
     this.#tailCount = 0;
   }
 
-  #copy(block: number, inBlock: number, count: number, out: Uint8Array, offset: number): void {
+  #copy(block: number, inBlock: number, count: number, output: Uint8Array, offset: number): void {
     const from = inBlock * ROW_BYTES;
     const size = count * ROW_BYTES;
-    const held =
+    const cachedBlock =
       this.#blocks[block] ?? (block * BLOCK_ROWS === this.#count - this.#tailCount ? this.#tail : undefined);
-    if (held !== undefined) {
-      out.set(held.bytes.subarray(from, from + size), offset);
+    if (cachedBlock !== undefined) {
+      output.set(cachedBlock.bytes.subarray(from, from + size), offset);
       return;
     }
     const position = (block - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + from;
-    readFully(this.#spill!, out.subarray(offset, offset + size), position);
+    readFully(this.#spill!, output.subarray(offset, offset + size), position);
   }
 }
 
@@ -254,23 +254,23 @@ export class RowRuns implements RowSequence {
   *batches(): Generator<RowBatch> {
     const buffer = new ArrayBuffer(BLOCK_ROWS * ROW_BYTES);
     const bytes = new Uint8Array(buffer);
-    let filled = 0;
+    let filledRows = 0;
     for (let run = 0; run < this.#runs; run++) {
       let start = this.#starts[run]!;
-      let left = this.#counts[run]!;
-      while (left > 0) {
-        const take = Math.min(left, BLOCK_ROWS - filled);
-        this.#log.readInto(start, take, bytes, filled * ROW_BYTES);
-        filled += take;
+      let rowsLeft = this.#counts[run]!;
+      while (rowsLeft > 0) {
+        const take = Math.min(rowsLeft, BLOCK_ROWS - filledRows);
+        this.#log.readInto(start, take, bytes, filledRows * ROW_BYTES);
+        filledRows += take;
         start += take;
-        left -= take;
-        if (filled === BLOCK_ROWS) {
-          yield createRowBatch(buffer, 0, filled);
-          filled = 0;
+        rowsLeft -= take;
+        if (filledRows === BLOCK_ROWS) {
+          yield createRowBatch(buffer, 0, filledRows);
+          filledRows = 0;
         }
       }
     }
-    if (filled > 0) yield createRowBatch(buffer, 0, filled);
+    if (filledRows > 0) yield createRowBatch(buffer, 0, filledRows);
   }
 
   #grow(): void {

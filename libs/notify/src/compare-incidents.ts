@@ -55,7 +55,7 @@ export function listCurrentIncidents(situation: Situation, channel: ChannelSetti
 export function compareIncidents(
   situation: Situation,
   channel: ChannelSettings,
-  told: readonly ToldIncident[],
+  notifiedIncidents: readonly ToldIncident[],
 ): Change[] {
   const occurrenceOf = ({ data }: ToldIncident): string => `${data.problem} ${data.since}`;
   const current = listCurrentIncidents(situation, channel);
@@ -66,19 +66,21 @@ export function compareIncidents(
     channel.selects !== undefined &&
     openOccurrences.has(occurrenceOf(incident)) &&
     incident.data.clusters.some((cluster) => !situation.labels.has(cluster));
-  const resolved = told.filter(
+  const resolved = notifiedIncidents.filter(
     (each) => !currentOccurrences.has(occurrenceOf(each)) && !mayStillConcern(each),
   );
-  const toldByOccurrence = new Map(told.map((incident) => [occurrenceOf(incident), incident]));
-  const opened = current.flatMap((incident) => {
-    const before = toldByOccurrence.get(occurrenceOf(incident));
+  const notifiedByOccurrence = new Map(
+    notifiedIncidents.map((incident) => [occurrenceOf(incident), incident]),
+  );
+  const openedIncidents = current.flatMap((incident) => {
+    const before = notifiedByOccurrence.get(occurrenceOf(incident));
     if (before === undefined) return [incident];
     const isNews = before.isUnconfirmed === true || rank(incident.data.severity) < rank(before.data.severity);
     return isNews ? [{ ...incident, dedupKey: before.dedupKey }] : [];
   });
   return [
     ...resolved.map((incident) => ({ incident, isResolution: true })),
-    ...opened.map((incident) => ({ incident, isResolution: false })),
+    ...openedIncidents.map((incident) => ({ incident, isResolution: false })),
   ];
 }
 

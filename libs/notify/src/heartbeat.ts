@@ -20,16 +20,16 @@ export function describeHeartbeat(
     .filter(({ causedBy }) => !failureIds.has(causedBy))
     .map(({ clusters, cause }) => (clusters.length === 0 ? cause : `${formatList(clusters)}: ${cause}`));
   if (lines.length > 0) return { kind: 'fail', text: printable(lines.join('\n')) };
-  const covered = new Set(
-    [...labels].flatMap(([name, its]) => (channel.selects?.(its) === false ? [] : name)),
+  const coveredClusters = new Set(
+    [...labels].flatMap(([name, clusterLabels]) => (channel.selects?.(clusterLabels) === false ? [] : name)),
   );
-  const unconfirmed = list.unconfirmed.filter(({ cluster }) => covered.has(cluster));
+  const unconfirmed = list.unconfirmed.filter(({ cluster }) => coveredClusters.has(cluster));
   if (list.hasUnknownClusters === true || unconfirmed.some(({ status }) => status === 'unknown'))
     return undefined;
-  if (covered.size === 0) return { kind: 'fail', text: 'No cluster matches this heartbeat.' };
+  if (coveredClusters.size === 0) return { kind: 'fail', text: 'No cluster matches this heartbeat.' };
   const warnings = problems.filter(({ severity, endedAt }) => severity !== 'info' && endedAt === undefined);
   const sentences = [
-    `Clusters checked: ${covered.size}.`,
+    `Clusters checked: ${coveredClusters.size}.`,
     warnings.length === 0 ? 'None has a problem.' : `Problems that are not critical: ${warnings.length}.`,
     ...(unconfirmed.length === 0 ? [] : [`Clusters that are starting: ${unconfirmed.length}.`]),
   ];

@@ -55,13 +55,18 @@ function listIncidentDetails(
 export function combineIncidents(
   incidents: readonly EventData<'problem.opened'>[],
 ): EventData<'problem.opened'> {
-  const [first, ...others] = incidents as [EventData<'problem.opened'>, ...EventData<'problem.opened'>[]];
+  const [first, ...otherIncidents] = incidents as [
+    EventData<'problem.opened'>,
+    ...EventData<'problem.opened'>[],
+  ];
   const example = first.clusters.length === 1 ? `For example, in ${first.clusters[0]!}` : 'For example';
   return {
     ...first,
-    store: others.every(({ store }) => store === first.store) ? first.store : undefined,
+    store: otherIncidents.every(({ store }) => store === first.store) ? first.store : undefined,
     clusters: [...new Set(incidents.flatMap(({ clusters }) => clusters))],
-    cause: others.every(({ cause }) => cause === first.cause) ? first.cause : `${example}: ${first.cause}`,
+    cause: otherIncidents.every(({ cause }) => cause === first.cause)
+      ? first.cause
+      : `${example}: ${first.cause}`,
   };
 }
 

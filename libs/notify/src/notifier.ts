@@ -54,8 +54,8 @@ export class Notifier {
    */
   async notify(round: Round, signal = new AbortController().signal): Promise<boolean> {
     const { list, channels } = round;
-    const loaded = await this.#store.load();
-    let state: NotifierState = { revision: 0, channels: {}, ...loaded, list };
+    const loadedState = await this.#store.load();
+    let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list };
     const inOrder = createLimiter(1);
     const save = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
       // The clock makes the revision exceed that of a copy which could not be loaded.
@@ -63,7 +63,7 @@ export class Notifier {
       state = { list, revision, channels: channelStates };
       return inOrder(() => this.#store.save(state));
     };
-    await save(fingerprint(loaded?.list) !== fingerprint(list));
+    await save(fingerprint(loadedState?.list) !== fingerprint(list));
     const results = await Promise.all(
       channels.map((settings) =>
         settings.format === 'heartbeat'
@@ -91,17 +91,17 @@ export class Notifier {
     const changes = compareIncidents(round, settings, told);
     if (retry !== undefined && Date.parse(retry.at) > now) return changes.length === 0;
     const channel = new Channel(settings);
-    const began = performance.now();
+    const startedAt = performance.now();
     for (const [index, batch] of batchChanges(changes, settings).entries()) {
       if (index > 0) await sleep(this.#options.pauseMs ?? 1000);
-      if (signal.aborted || performance.now() - began > ROUND_MS) return false;
+      if (signal.aborted || performance.now() - startedAt > ROUND_MS) return false;
       const { isResolution } = batch[0]!;
       const incidents = batch.map(({ incident }) => incident);
       const keys = new Set(incidents.map(({ dedupKey }) => dedupKey));
-      const others = told.filter(({ dedupKey }) => !keys.has(dedupKey));
+      const otherIncidents = told.filter(({ dedupKey }) => !keys.has(dedupKey));
       const failure = await this.#attempt(settings, channel.sendIncidents(incidents, isResolution));
       if (failure === undefined) {
-        told = isResolution ? others : [...others, ...incidents];
+        told = isResolution ? otherIncidents : [...otherIncidents, ...incidents];
         retry = undefined;
         await save({ told }, true);
         continue;
@@ -109,7 +109,7 @@ export class Notifier {
       // PagerDuty may have opened the alert although its answer was lost, and it ignores the resolution of an unknown one.
       const mayBeOpen = !isResolution && settings.format === 'pagerduty';
       if (mayBeOpen)
-        told = [...others, ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true }))];
+        told = [...otherIncidents, ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true }))];
       await save({ told, retry: planRetry(failure.error, retry, now) }, mayBeOpen && retry === undefined);
       return false;
     }
@@ -128,9 +128,9 @@ export class Notifier {
 
   async #attempt(
     { name }: ChannelSettings,
-    sending: Promise<void>,
+    pendingSend: Promise<void>,
   ): Promise<{ readonly error: unknown } | undefined> {
-    const failure = await sending.then(
+    const failure = await pendingSend.then(
       () => undefined,
       (error: unknown) => ({ error }),
     );

@@ -41,7 +41,7 @@ export async function sendEmail(
       greetingTimeout: timeout,
       socketTimeout: timeout,
     });
-    const sending = transport.sendMail({
+    const pendingSend = transport.sendMail({
       from,
       to: [...to],
       subject: truncate(title, SUBJECT_LENGTH),
@@ -52,7 +52,7 @@ export async function sendEmail(
       messageId: `<${hash('sha256', `${name} ${event.source} ${event.id}`, 'hex').slice(0, 32)}@etcd-kloset>`,
       headers: { 'Auto-Submitted': 'auto-generated' },
     });
-    const { rejectedErrors = [] } = await unlessAborted(sending, signal);
+    const { rejectedErrors = [] } = await unlessAborted(pendingSend, signal);
     // The other recipients have the message, but a recipient who gets none must not go unnoticed.
     if (rejectedErrors[0] !== undefined) throw rejectedErrors[0];
   } catch (error) {

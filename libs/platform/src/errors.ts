@@ -97,13 +97,14 @@ export function invalidConfigurationError(
   const sorted = [...problems].sort(
     (a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0),
   );
-  const what = file === undefined ? 'The configuration' : `The configuration ${file}`;
+  const subject = file === undefined ? 'The configuration' : `The configuration ${file}`;
   const count = sorted.length === 1 ? 'a mistake' : `${sorted.length} mistakes`;
-  const shown = sorted.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
-  if (sorted.length > MAX_PROBLEMS_SHOWN) shown.push(`and ${sorted.length - MAX_PROBLEMS_SHOWN} more`);
+  const shownProblems = sorted.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
+  if (sorted.length > MAX_PROBLEMS_SHOWN)
+    shownProblems.push(`and ${sorted.length - MAX_PROBLEMS_SHOWN} more`);
   return new PlatformError(
     'config.invalid',
-    [`${what} has ${count}:`, ...shown.map((line) => `  ${line}`)].join('\n'),
+    [`${subject} has ${count}:`, ...shownProblems.map((line) => `  ${line}`)].join('\n'),
     {
       advice: 'docs/reference/configuration.md explains every key.',
       context: { file, problems: sorted.length },

@@ -24,7 +24,7 @@ export function redactUrl(url: string): string {
   // hide too much.
   const withoutPassword = url.replace(
     /^([a-z][a-z0-9+.-]*:\/*)(.*)@/is,
-    (_all, scheme: string, user: string) => {
+    (_match, scheme: string, user: string) => {
       const name = user.split(':', 1)[0] ?? '';
       return user.includes(':') ? `${scheme}${name}:***@` : `${scheme}${name}@`;
     },
@@ -42,11 +42,11 @@ export function describeEndpointOverride({
 }
 
 /** Creates the error for an invalid address. The default advice shows an example address. */
-type AddressErrorFactory = (why: string, advice?: string) => StorageError;
+type AddressErrorFactory = (reason: string, advice?: string) => StorageError;
 
 export function addressErrorFactory(example: string): AddressErrorFactory {
-  return (why, advice = `An address looks like ${example}.`) =>
-    new StorageError('storage.bad-url', `The store address is not valid: ${why}.`, { advice });
+  return (reason, advice = `An address looks like ${example}.`) =>
+    new StorageError('storage.bad-url', `The store address is not valid: ${reason}.`, { advice });
 }
 
 /**
@@ -60,20 +60,23 @@ export function readParameters<Name extends string>(
   bad: AddressErrorFactory,
   repeated?: Name,
 ): ReadonlyMap<Name, readonly string[]> {
-  const given = new Map<Name, string[]>();
+  const valuesByName = new Map<Name, string[]>();
   for (const [name, value] of parseQuery(url)) {
-    const known = names.find((each) => each === name);
-    if (known === undefined) {
+    const knownName = names.find((each) => each === name);
+    if (knownName === undefined) {
       // Print the name only if it looks like an ordinary parameter. A pasted token is a secret.
-      const shown = /^[a-z-]{3,20}$/.test(name) ? ` ${JSON.stringify(name)}` : '';
-      throw bad(`it has an unknown parameter${shown}`, `The supported parameters are ${names.join(', ')}.`);
+      const shownName = /^[a-z-]{3,20}$/.test(name) ? ` ${JSON.stringify(name)}` : '';
+      throw bad(
+        `it has an unknown parameter${shownName}`,
+        `The supported parameters are ${names.join(', ')}.`,
+      );
     }
-    if (value === '') throw bad(`its ${known} is empty`);
-    const before = given.get(known) ?? [];
-    if (before.length > 0 && known !== repeated) throw bad(`it has ${known} twice`);
-    given.set(known, [...before, value]);
+    if (value === '') throw bad(`its ${knownName} is empty`);
+    const before = valuesByName.get(knownName) ?? [];
+    if (before.length > 0 && knownName !== repeated) throw bad(`it has ${knownName} twice`);
+    valuesByName.set(knownName, [...before, value]);
   }
-  return given;
+  return valuesByName;
 }
 
 /** Builds the canonical form of an address. Undefined parameters are omitted. */
@@ -106,6 +109,8 @@ const PORTABLE_PARAMETERS = 'region endpoint path-style account sse kms-key chun
  */
 export function toPortableAddress(url: string): string {
   const [place = '', query = ''] = url.split('?', 2);
-  const kept = query.split('&').filter((each) => PORTABLE_PARAMETERS.includes(each.split('=', 1)[0]!));
-  return kept.length === 0 ? place : `${place}?${kept.join('&')}`;
+  const portableParameters = query
+    .split('&')
+    .filter((each) => PORTABLE_PARAMETERS.includes(each.split('=', 1)[0]!));
+  return portableParameters.length === 0 ? place : `${place}?${portableParameters.join('&')}`;
 }

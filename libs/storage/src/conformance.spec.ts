@@ -20,12 +20,12 @@ function checkTitled(part: string): Check {
 
 describe('the conformance suite', () => {
   it('has a fault for each check that runs in one process', () => {
-    const unproven = Object.values(conformanceChecks)
+    const untestedChecks = Object.values(conformanceChecks)
       .flat()
       .filter(({ startsProcesses }) => startsProcesses !== true)
       .map(({ title }) => title)
       .filter((title) => !faults.some(({ foundBy }) => title.includes(foundBy)));
-    expect(unproven).toEqual([]);
+    expect(untestedChecks).toEqual([]);
   });
 
   it('passes a correct storage', async () => {

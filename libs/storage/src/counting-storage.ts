@@ -43,7 +43,7 @@ export function countingStorage(storage: Storage): CountingStorage {
     bytesGot: 0,
   };
 
-  const through = wrapStorage(
+  const wrappedStorage = wrapStorage(
     () => storage,
     async (operation, options, send) => {
       counts[operation === 'folders' ? 'list' : operation] += 1;
@@ -67,5 +67,5 @@ export function countingStorage(storage: Storage): CountingStorage {
       close: () => storage.close(),
     },
   );
-  return Object.assign(through, { counts });
+  return Object.assign(wrappedStorage, { counts });
 }

@@ -34,7 +34,7 @@ export function minimumStorageDays(storageClass: string | undefined): number {
  */
 export const INTELLIGENT_TIERING = 'INTELLIGENT_TIERING';
 
-const FROZEN: readonly (string | undefined)[] = [
+const FROZEN_CLASSES: readonly (string | undefined)[] = [
   ...['GLACIER', 'DEEP_ARCHIVE'],
   // The archive tiers of `INTELLIGENT_TIERING`. They appear in lifecycle rules, but not as an object's class.
   ...['ARCHIVE_ACCESS', 'DEEP_ARCHIVE_ACCESS'],
@@ -44,5 +44,5 @@ const FROZEN: readonly (string | undefined)[] = [
 
 /** Whether objects in this class must be retrieved from cold storage before they can be read. */
 export function isFrozenClass(storageClass: string | undefined): boolean {
-  return FROZEN.includes(storageClass);
+  return FROZEN_CLASSES.includes(storageClass);
 }

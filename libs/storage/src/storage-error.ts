@@ -98,10 +98,10 @@ export function badRangeError(
   { offset, length }: ByteRange,
   size: number | undefined,
 ): StorageError {
-  const has = size === undefined ? '' : `, which has ${size} bytes`;
+  const sizeSuffix = size === undefined ? '' : `, which has ${size} bytes`;
   return new StorageError(
     'storage.bad-range',
-    `Cannot read ${length} bytes at offset ${offset} of ${name}${has}.`,
+    `Cannot read ${length} bytes at offset ${offset} of ${name}${sizeSuffix}.`,
     { context: { size, offset, length } },
   );
 }

@@ -19,7 +19,7 @@ type Interceptor = <T>(
 ) => Promise<T>;
 
 /** The properties of a storage that a wrapper passes through. */
-type Described = Pick<
+type StorageTraits = Pick<
   Storage,
   'url' | 'capabilities' | 'server' | 'cold' | 'lock' | 'versions' | 'lifecycle'
 >;
@@ -27,41 +27,41 @@ type Described = Pick<
 /**
  * Builds a storage wrapper that routes every request through `around`.
  *
- * @param described returns the current underlying storage, whose features may only be known after it is
+ * @param getTraits returns the current underlying storage, whose features may only be known after it is
  * opened
- * @param own methods that the wrapper implements itself. `list` is not a single request, and `close` differs
+ * @param ownMethods methods that the wrapper implements itself. `list` is not a single request, and `close` differs
  * between wrappers.
  */
 export function wrapStorage(
-  described: () => Described,
+  getTraits: () => StorageTraits,
   around: Interceptor,
-  own: Pick<Storage, 'list' | 'close'> & Partial<Pick<Storage, 'put' | 'get' | 'stat' | 'delete'>>,
+  ownMethods: Pick<Storage, 'list' | 'close'> & Partial<Pick<Storage, 'put' | 'get' | 'stat' | 'delete'>>,
 ): Storage {
   return {
     get url() {
-      return described().url;
+      return getTraits().url;
     },
     get capabilities() {
-      return described().capabilities;
+      return getTraits().capabilities;
     },
     get server() {
-      return described().server;
+      return getTraits().server;
     },
     get cold() {
-      const { cold } = described();
+      const { cold } = getTraits();
       return cold && wrapCold(cold, around);
     },
     get lock() {
-      const { lock } = described();
+      const { lock } = getTraits();
       return lock && wrapLock(lock, around);
     },
     get versions() {
-      const { versions } = described();
+      const { versions } = getTraits();
       return versions && wrapVersions(versions, around);
     },
     get lifecycle() {
       return (
-        described().lifecycle && {
+        getTraits().lifecycle && {
           rules: (options = {}) => around('stat', options, (to, request) => to.lifecycle!.rules(request)),
         }
       );
@@ -74,7 +74,7 @@ export function wrapStorage(
       around('folders', options, (to, request) => to.folders(prefix, request)),
     delete: (name, options = {}) => around('delete', options, (to, request) => to.delete(name, request)),
     now: () => around('now', {}, (to) => to.now()),
-    ...own,
+    ...ownMethods,
   };
 }
 
@@ -129,8 +129,8 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
     {
       async put(name, parts, options = {}) {
         let triesMade = 1;
-        const outcome = await retrying('put', options, (request, tries) => {
-          triesMade = tries;
+        const outcome = await retrying('put', options, (request, attempts) => {
+          triesMade = attempts;
           return storage.put(name, parts, request);
         });
         if (outcome === 'created' || triesMade === 1) return outcome;
@@ -148,23 +148,23 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
     parts: Uint8Array | readonly Uint8Array[],
     options: RequestOptions,
   ): Promise<boolean> {
-    const ours = parts instanceof Uint8Array ? [parts] : parts;
-    const size = ours.reduce((sum, part) => sum + part.byteLength, 0);
+    const ownParts = parts instanceof Uint8Array ? [parts] : parts;
+    const size = ownParts.reduce((sum, part) => sum + part.byteLength, 0);
     const info = await retrying('stat', options, (request) => storage.stat(name, request));
     if (info?.size !== size) return false;
-    const theirs = await retrying('get', options, (request) =>
+    const storedBytes = await retrying('get', options, (request) =>
       storage.get(name, undefined, { ...request, maxBytes: size }),
     ).catch((error: unknown) => {
       // An object in cold storage cannot be compared. "exists" is still a correct answer.
       if (isStorageError(error) && error.code === 'storage.frozen') return undefined;
       throw error;
     });
-    if (theirs === undefined) return false;
+    if (storedBytes === undefined) return false;
     let offset = 0;
-    return ours.every((part) => {
-      const same = theirs.subarray(offset, offset + part.byteLength).equals(part);
+    return ownParts.every((part) => {
+      const isSame = storedBytes.subarray(offset, offset + part.byteLength).equals(part);
       offset += part.byteLength;
-      return same;
+      return isSame;
     });
   }
 
@@ -231,7 +231,7 @@ type Operation = 'open' | 'put' | 'get' | 'stat' | 'list' | 'folders' | 'delete'
 type Retrying = <T>(
   operation: Operation,
   options: RequestOptions,
-  request: (options: RequestOptions, tries: number) => Promise<T>,
+  request: (options: RequestOptions, attempts: number) => Promise<T>,
 ) => Promise<T>;
 
 export function createRetryRunner({
@@ -246,16 +246,16 @@ export function createRetryRunner({
 }: RetryPolicy): Retrying {
   return async (operation, options, request) => {
     const signal = combineSignals(policySignal, options.signal);
-    const began = clock();
-    for (let tries = 1; ; tries += 1) {
+    const startedAt = clock();
+    for (let attempts = 1; ; attempts += 1) {
       signal?.throwIfAborted();
       try {
-        return await request({ signal }, tries);
+        return await request({ signal }, attempts);
       } catch (error) {
         if (!isStorageError(error) || !error.retryable) throw error;
-        const pauseMs = random() * Math.min(longestPauseMs, firstPauseMs * 2 ** (tries - 1));
-        if (clock() - began + pauseMs > giveUpAfterMs) throw retriesExhaustedError(error, tries);
-        onRetry?.({ operation, error, tries, pauseMs });
+        const pauseMs = random() * Math.min(longestPauseMs, firstPauseMs * 2 ** (attempts - 1));
+        if (clock() - startedAt + pauseMs > giveUpAfterMs) throw retriesExhaustedError(error, attempts);
+        onRetry?.({ operation, error, tries: attempts, pauseMs });
         await abortableSleep(sleep, pauseMs, signal);
       }
     }
@@ -276,22 +276,22 @@ async function abortableSleep(
   }
 }
 
-function retriesExhaustedError(error: StorageError, tries: number): StorageError {
-  if (tries === 1) return error;
-  return new StorageError(error.code, `${error.message} (Tried ${tries} times.)`, {
+function retriesExhaustedError(error: StorageError, attempts: number): StorageError {
+  if (attempts === 1) return error;
+  return new StorageError(error.code, `${error.message} (Tried ${attempts} times.)`, {
     advice: error.advice,
     retryable: true,
-    context: { ...error.context, tries },
+    context: { ...error.context, tries: attempts },
     cause: error,
   });
 }
 
 function combineSignals(
-  one: AbortSignal | undefined,
-  other: AbortSignal | undefined,
+  first: AbortSignal | undefined,
+  second: AbortSignal | undefined,
 ): AbortSignal | undefined {
-  if (one === undefined || one === other) return other;
-  return other === undefined ? one : AbortSignal.any([one, other]);
+  if (first === undefined || first === second) return second;
+  return second === undefined ? first : AbortSignal.any([first, second]);
 }
 
 /** Wraps a storage so that aborting `signal` rejects every request with the signal's reason. */
@@ -303,9 +303,9 @@ export function withSignal(storage: Storage, signal: AbortSignal): Storage {
   return wrapStorage(
     () => storage,
     (operation, options, send) => {
-      const sent = send(storage, withCombinedSignal(options));
+      const pendingSend = send(storage, withCombinedSignal(options));
       // `now` takes no signal, so stop waiting for it instead.
-      return operation === 'now' ? unlessAborted(sent, signal) : sent;
+      return operation === 'now' ? unlessAborted(pendingSend, signal) : pendingSend;
     },
     {
       list: (prefix, options = {}) => storage.list(prefix, withCombinedSignal(options)),
@@ -326,12 +326,12 @@ export function withCloseGuard(storage: Storage): Storage {
     () => storage,
     async (_operation, options, send) => {
       requireOpen();
-      const running = send(storage, options);
-      underWay.add(running);
+      const runningRequest = send(storage, options);
+      underWay.add(runningRequest);
       try {
-        return await running;
+        return await runningRequest;
       } finally {
-        underWay.delete(running);
+        underWay.delete(runningRequest);
       }
     },
     {

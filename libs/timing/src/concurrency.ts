@@ -10,26 +10,26 @@ export async function* mapInOrder<Item, Result>(
   work: (item: Item) => Promise<Result>,
 ): AsyncGenerator<{ readonly item: Item; readonly result: Result }> {
   const source = items[Symbol.iterator]();
-  const running: { item: Item; result: Promise<Result> }[] = [];
+  const runningTasks: { item: Item; result: Promise<Result> }[] = [];
   const startMore = (): void => {
-    while (running.length < atOnce) {
+    while (runningTasks.length < atOnce) {
       const next = source.next();
       if (next.done === true) return;
       const result = work(next.value);
       // Prevents an unhandled rejection. The result is awaited later, in order.
       result.catch(() => undefined);
-      running.push({ item: next.value, result });
+      runningTasks.push({ item: next.value, result });
     }
   };
   try {
     startMore();
-    for (let first = running.shift(); first !== undefined; first = running.shift()) {
+    for (let first = runningTasks.shift(); first !== undefined; first = runningTasks.shift()) {
       const result = await first.result;
       startMore();
       yield { item: first.item, result };
     }
   } finally {
-    await Promise.allSettled(running.map(({ result }) => result));
+    await Promise.allSettled(runningTasks.map(({ result }) => result));
   }
 }
 
@@ -61,7 +61,7 @@ export async function forEachConcurrently<Item>(
   { atOnce, bytes = Infinity, sizeOf = () => 0 }: ConcurrencyLimits<Item>,
   work: (item: Item) => Promise<void>,
 ): Promise<void> {
-  const running = new Set<Promise<void>>();
+  const runningTasks = new Set<Promise<void>>();
   const failures: unknown[] = [];
   const [slots, memory] = [new Semaphore(atOnce), new Semaphore(bytes)];
   const runAndCollectFailure = async (item: Item): Promise<void> => {
@@ -76,13 +76,13 @@ export async function forEachConcurrently<Item>(
       const releases = [await slots.acquire(), await memory.acquire({ weight: sizeOf(item) })];
       if (failures.length > 0) break;
       const task = runAndCollectFailure(item).finally(() => {
-        running.delete(task);
+        runningTasks.delete(task);
         for (const release of releases) release();
       });
-      running.add(task);
+      runningTasks.add(task);
     }
   } finally {
-    await Promise.all(running);
+    await Promise.all(runningTasks);
   }
   if (failures.length > 0) throw failures[0];
 }

@@ -8,7 +8,7 @@ const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604
 /** Parses a duration such as `90s`, `2h`, `1h30m` or `1d` into milliseconds. */
 export function parseDuration(text: string): number {
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w)/g)];
-  if (parts.length === 0 || parts.map(([whole]) => whole).join('') !== text) {
+  if (parts.length === 0 || parts.map(([matchedText]) => matchedText).join('') !== text) {
     throw new Error('is not a duration such as 90s, 30m, 2h or 1d');
   }
   const ms = parts.reduce(
@@ -38,9 +38,9 @@ const MILLISECONDS = /^[1-9]\d{12}$/;
  * timestamp in seconds or milliseconds (distinguished by the number of digits), and a relative time such as
  * `10m ago`.
  */
-export function parsePastTime(given: string): Date {
+export function parsePastTime(input: string): Date {
   // `date` and systemd write a Unix timestamp with a leading @.
-  const text = given.trim().replace(/^@(?=\d+$)/, '');
+  const text = input.trim().replace(/^@(?=\d+$)/, '');
   const [, words] = /^(.+) ago$/i.exec(text) ?? [];
   const ago = words
     ?.replace(/^an? /i, '1 ')
@@ -72,8 +72,8 @@ export function parseFutureTime(text: string): Date {
   return time;
 }
 
-function parseAbsoluteTime(given: string): Date {
-  const text = withIsoDate(given.trim().replace(/\s+/g, ' '));
+function parseAbsoluteTime(input: string): Date {
+  const text = withIsoDate(input.trim().replace(/\s+/g, ' '));
   const match = TIME.exec(text);
   if (match === null) {
     if (/^\d{4}-\d\d-\d\d[Tt ][\d:.]+ [A-Z]{2,5}$/.test(text))

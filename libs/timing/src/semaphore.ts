@@ -19,7 +19,7 @@ interface Waiter {
  */
 export class Semaphore {
   #capacity: number;
-  #used = 0;
+  #usedAmount = 0;
   readonly #waiters = new Set<Waiter>();
 
   constructor(capacity: number) {
@@ -41,12 +41,14 @@ export class Semaphore {
   }
 
   get isIdle(): boolean {
-    return this.#used === 0 && this.#waiters.size === 0;
+    return this.#usedAmount === 0 && this.#waiters.size === 0;
   }
 
   /** Acquires without waiting. Returns undefined if the weight does not fit, or if others are waiting. */
   tryAcquire(weight = 1): Release | undefined {
-    return this.#waiters.size === 0 && this.#used + weight <= this.#capacity ? this.#take(weight) : undefined;
+    return this.#waiters.size === 0 && this.#usedAmount + weight <= this.#capacity
+      ? this.#take(weight)
+      : undefined;
   }
 
   async acquire({ weight = 1, signal }: AcquireOptions = {}): Promise<Release> {
@@ -80,19 +82,19 @@ export class Semaphore {
   }
 
   #take(weight: number): Release {
-    this.#used += weight;
+    this.#usedAmount += weight;
     let isHeld = true;
     return () => {
       if (!isHeld) return;
       isHeld = false;
-      this.#used -= weight;
+      this.#usedAmount -= weight;
       this.#admitWaiters();
     };
   }
 
   #admitWaiters(): void {
     for (const waiter of this.#waiters) {
-      if (this.#used > 0 && this.#used + waiter.weight > this.#capacity) return;
+      if (this.#usedAmount > 0 && this.#usedAmount + waiter.weight > this.#capacity) return;
       this.#waiters.delete(waiter);
       waiter.admit(this.#take(waiter.weight));
     }

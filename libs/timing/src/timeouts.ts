@@ -20,27 +20,31 @@ export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | u
   }
 }
 
-/** Returns the result of `work`, or throws the error from `late` after `ms` milliseconds. */
-export async function withTimeout<T>(work: Promise<T>, ms: number, late: (ms: number) => Error): Promise<T> {
+/** Returns the result of `work`, or throws the error from `createTimeoutError` after `ms` milliseconds. */
+export async function withTimeout<T>(
+  work: Promise<T>,
+  ms: number,
+  createTimeoutError: (ms: number) => Error,
+): Promise<T> {
   return withTimeoutOr(work, ms, () => {
-    throw late(ms);
+    throw createTimeoutError(ms);
   });
 }
 
-/** Returns the result of `work`, or the result of `instead` after `ms` milliseconds. */
+/** Returns the result of `work`, or the result of `fallback` after `ms` milliseconds. */
 export async function withTimeoutOr<T, Other>(
   work: Promise<T>,
   ms: number,
-  instead: () => Other,
+  fallback: () => Other,
 ): Promise<T | Other> {
   work.catch(() => undefined);
-  const late = Promise.withResolvers<typeof LATE>();
-  const timer = setTimeout(() => late.resolve(LATE), ms);
+  const timeout = Promise.withResolvers<typeof TIMED_OUT>();
+  const timer = setTimeout(() => timeout.resolve(TIMED_OUT), ms);
   try {
-    const first = await Promise.race([work, late.promise]);
-    return first === LATE ? instead() : first;
+    const first = await Promise.race([work, timeout.promise]);
+    return first === TIMED_OUT ? fallback() : first;
   } finally {
     clearTimeout(timer);
   }
 }
-const LATE = Symbol('late');
+const TIMED_OUT = Symbol('late');

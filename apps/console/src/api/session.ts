@@ -11,20 +11,20 @@ type Role = Session['key']['role'];
 export const session = queryOptions({
   queryKey: SESSION,
   queryFn: async (): Promise<Session | SignIn> => {
-    const found = await bodyOf(api.GET('/v1/session'));
+    const sessionState = await bodyOf(api.GET('/v1/session'));
     const before = queries.getQueryData<Session | SignIn>(SESSION);
     // The session has expired, or another user has signed in from another tab.
     if (
       before !== undefined &&
       'key' in before &&
-      serializeSessionKey(before) !== serializeSessionKey(found)
+      serializeSessionKey(before) !== serializeSessionKey(sessionState)
     ) {
-      if (!('key' in found)) sessionStorage.setItem(SESSION_ENDED, 'true');
+      if (!('key' in sessionState)) sessionStorage.setItem(SESSION_ENDED, 'true');
       await reloadPage();
     }
     // Most pages show clusters, so start loading them before the first render.
-    if ('key' in found) void queries.query(clustersQuery).catch(() => undefined);
-    return found;
+    if ('key' in sessionState) void queries.query(clustersQuery).catch(() => undefined);
+    return sessionState;
   },
   staleTime: 60_000,
   // Polling removes a revealed Secret from an idle or hidden page soon after the session ends.
@@ -39,8 +39,8 @@ export function hasSessionEnded(): boolean {
   return sessionStorage.getItem(SESSION_ENDED) !== null;
 }
 
-function serializeSessionKey(found: Session | SignIn): string | undefined {
-  return 'key' in found ? JSON.stringify(found.key) : undefined;
+function serializeSessionKey(sessionState: Session | SignIn): string | undefined {
+  return 'key' in sessionState ? JSON.stringify(sessionState.key) : undefined;
 }
 
 /** Reloading drops all loaded data from memory. The promise never settles. */
@@ -61,7 +61,9 @@ const INCLUDED_ROLES: Record<Role, readonly Role[]> = {
 export function useHasRole(role: Role): boolean {
   const { data } = useSession();
   return (
-    data !== undefined && 'key' in data && data.key.roles.some((own) => INCLUDED_ROLES[own].includes(role))
+    data !== undefined &&
+    'key' in data &&
+    data.key.roles.some((ownRole) => INCLUDED_ROLES[ownRole].includes(role))
   );
 }
 

@@ -22,11 +22,11 @@ export function App() {
   return (
     <Router hook={useHashLocation}>
       <QueryResult query={session}>
-        {(found) =>
-          'key' in found ? (
-            <Layout user={found.key}>{routes}</Layout>
+        {(sessionState) =>
+          'key' in sessionState ? (
+            <Layout user={sessionState.key}>{routes}</Layout>
           ) : (
-            <SignIn openid={found.signIn.openid} />
+            <SignIn openid={sessionState.signIn.openid} />
           )
         }
       </QueryResult>

@@ -26,7 +26,7 @@ export class ErrorBoundary extends Component<ErrorBoundaryProps, { readonly erro
     const { error } = this.state;
     if (error === undefined) return this.props.children;
     const isReplaced = error instanceof TypeError && /import|module/i.test(error.message);
-    const shown = isReplaced ? new Error('The service was upgraded. Reload the page.') : error;
-    return <ErrorAlert error={shown} onRetry={() => location.reload()} />;
+    const shownError = isReplaced ? new Error('The service was upgraded. Reload the page.') : error;
+    return <ErrorAlert error={shownError} onRetry={() => location.reload()} />;
   }
 }

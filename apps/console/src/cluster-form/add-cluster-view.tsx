@@ -16,13 +16,13 @@ export default function AddClusterView() {
     <Stack gap="md">
       <Title order={1}>Add cluster</Title>
       <QueryResult query={stores}>
-        {(all) =>
+        {(allStores) =>
           !isAdmin ? (
             <Empty title="Adding a cluster needs the admin role" />
-          ) : all.length === 0 ? (
+          ) : allStores.length === 0 ? (
             <Empty title="No stores">Add a store to the configuration file of the services first.</Empty>
           ) : (
-            <ClusterForm stores={all} onSaved={(name) => navigate(clusterPath(name))} />
+            <ClusterForm stores={allStores} onSaved={(name) => navigate(clusterPath(name))} />
           )
         }
       </QueryResult>

@@ -139,11 +139,11 @@ export function findRetentionPolicyIndex(
 /** Replaces the labels of the current policy with those of the chosen one. */
 export function replaceRetentionPolicyLabels(
   policies: readonly RetentionPolicy[],
-  chosen: number,
+  policyIndex: number,
   text: string,
 ): string {
   const labels = parseLabels(text);
   const current = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
-  const others = Object.entries(labels).filter(([name]) => !(name in current));
-  return formatLabels({ ...Object.fromEntries(others), ...policies[chosen]?.labels }, '\n');
+  const otherLabels = Object.entries(labels).filter(([name]) => !(name in current));
+  return formatLabels({ ...Object.fromEntries(otherLabels), ...policies[policyIndex]?.labels }, '\n');
 }

@@ -41,7 +41,7 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
   return (
     <Stack gap="xl">
       <QueryResult query={stores}>
-        {(all) => <ClusterForm stores={all} cluster={cluster} onSaved={onSaved} />}
+        {(allStores) => <ClusterForm stores={allStores} cluster={cluster} onSaved={onSaved} />}
       </QueryResult>
       <RemoveCluster cluster={cluster} />
     </Stack>

@@ -127,7 +127,7 @@ const HistoryRow = memo(function HistoryRow({
   onRetry,
 }: HistoryRowProps) {
   const { time, tone, title, text, count, snapshot, decision, job, link } = entry;
-  const shown = <time dateTime={time}>{formatTime(time)}</time>;
+  const timeElement = <time dateTime={time}>{formatTime(time)}</time>;
   return (
     <tr>
       <td>
@@ -142,10 +142,10 @@ const HistoryRow = memo(function HistoryRow({
       </td>
       <td>
         {link === undefined ? (
-          shown
+          timeElement
         ) : (
           <Link href={link} className="link">
-            {shown}
+            {timeElement}
           </Link>
         )}
       </td>

@@ -45,8 +45,8 @@ describe('the history of a cluster', () => {
 
   it('collapses repeated events, but never snapshots', () => {
     const error = { code: 'etcd.unreachable', message: 'No endpoint answered.' };
-    const away = [1, 2, 3].map((minute) => event('cluster.unreachable', minute, { error }));
-    const [last, ...rest] = buildHistory({ ...nothing, events: away });
+    const unreachableEvents = [1, 2, 3].map((minute) => event('cluster.unreachable', minute, { error }));
+    const [last, ...rest] = buildHistory({ ...nothing, events: unreachableEvents });
     expect(last).toMatchObject({ time: at(3), count: 3 });
     expect(rest).toEqual([]);
     expect(buildHistory({ ...nothing, snapshots: [snapshot('a', 1), snapshot('b', 2)] })).toHaveLength(2);

@@ -46,7 +46,7 @@ export function buildHistory({
   events,
   drill,
 }: HistorySources): HistoryEntry[] {
-  const decided = new Map(decisions.map((decision) => [decision.id, decision]));
+  const decisionById = new Map(decisions.map((decision) => [decision.id, decision]));
   // The API lists a snapshot twice if it is in two stores that do not replicate to each other.
   const byId = new Map(snapshots.toReversed().map((snapshot) => [snapshot.id, snapshot]));
   const hasDrillEvent = events.some(
@@ -57,7 +57,7 @@ export function buildHistory({
   );
   const entries = [
     ...(drill === undefined || hasDrillEvent ? [] : [drillEntry(drill)]),
-    ...[...byId.values()].map((snapshot) => snapshotEntry(snapshot, decided.get(snapshot.id))),
+    ...[...byId.values()].map((snapshot) => snapshotEntry(snapshot, decisionById.get(snapshot.id))),
     ...failed.map(jobEntry),
     ...events.flatMap((event) => eventEntry(event) ?? []),
   ];

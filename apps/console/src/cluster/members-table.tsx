@@ -9,14 +9,14 @@ export type Probe = components['schemas']['ClusterProbe'];
 /** The result of a connection test: the diagnosis, and the status of each etcd member. */
 export function MembersTable({ probe }: { readonly probe: Probe }) {
   const { diagnosis, members, errors, quorum } = probe;
-  const answered = members.filter(({ status }) => status !== undefined).length;
+  const answeringCount = members.filter(({ status }) => status !== undefined).length;
   return (
     <Stack gap="xs" component="section" aria-label="Connection test" aria-live="polite">
       {diagnosis === undefined ? (
         <Finding
           tone="good"
           title="Connection successful"
-          message={`${answered} of ${pluralize(members.length, 'member')} answered.`}
+          message={`${answeringCount} of ${pluralize(members.length, 'member')} answered.`}
         />
       ) : (
         <Finding

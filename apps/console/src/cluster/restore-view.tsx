@@ -91,8 +91,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     gcTime: 0,
   });
   // The drop-downs stay in place while other commands load.
-  const [known, setKnown] = useState<Recovery>();
-  if (recovery.data !== undefined && recovery.data !== known) setKnown(recovery.data);
+  const [knownRecovery, setKnown] = useState<Recovery>();
+  if (recovery.data !== undefined && recovery.data !== knownRecovery) setKnown(recovery.data);
   const isFromMember = procedure?.name === 'member';
   const choose = (next: PointChoice): void =>
     set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
@@ -122,19 +122,19 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
             w={170}
           />
         )}
-        {known !== undefined && (
+        {knownRecovery !== undefined && (
           <>
             <NativeSelect
               label="Distribution"
               data={Object.entries(DISTRIBUTIONS).map(([value, label]) => ({ value, label }))}
-              value={distribution ?? known.distribution}
+              value={distribution ?? knownRecovery.distribution}
               onChange={(event) => set({ distribution: event.currentTarget.value })}
               w={170}
             />
             <Autocomplete
               label="First host to restore"
-              placeholder={known.hosts[0]?.name ?? 'Name or address'}
-              data={known.hosts.map(({ name }) => name)}
+              placeholder={knownRecovery.hosts[0]?.name ?? 'Name or address'}
+              data={knownRecovery.hosts.map(({ name }) => name)}
               value={get('host')}
               onChange={(value) => set({ host: value })}
               w={220}
@@ -143,16 +143,18 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
         )}
       </Group>
       <QueryResult query={resolved}>
-        {(found) => (
+        {(resolvedPoint) => (
           <>
             <RestorePlanSummary
-              point={found}
+              point={resolvedPoint}
               recovery={recovery.data}
               plan={canDownload ? plan : undefined}
               ignoredBecause={isFromMember ? FROM_MEMBER : undefined}
             />
             <QueryResult query={recovery}>
-              {(commands) => <RecoveryProcedures recovery={commands} procedure={procedure!} point={found} />}
+              {(commands) => (
+                <RecoveryProcedures recovery={commands} procedure={procedure!} point={resolvedPoint} />
+              )}
             </QueryResult>
           </>
         )}

@@ -25,7 +25,7 @@ export function SizePlot({ entries }: SizePlotProps) {
   });
   const chooseTimeSpan = (value: Span): void =>
     setSpan({ span: value, since: Date.now() - SPANS[value] * 86_400_000 });
-  const { snapshots, sizes, added, ...common } = useMemo(() => toSeries(entries, since), [entries, since]);
+  const { snapshots, sizes, added, ...plotProps } = useMemo(() => toSeries(entries, since), [entries, since]);
   const [first, last] = [snapshots[0], snapshots.at(-1)];
   const growth = first && last ? last.bytes.stream - first.bytes.stream : 0;
   return (
@@ -47,13 +47,13 @@ export function SizePlot({ entries }: SizePlotProps) {
       ) : (
         <div className="halves">
           <Plot
-            {...common}
+            {...plotProps}
             title="Database size"
             summary={`${formatBytes(last.bytes.stream)} (${growth < 0 ? '−' : '+'}${formatBytes(Math.abs(growth))})`}
             values={sizes}
           />
           <Plot
-            {...common}
+            {...plotProps}
             title="Added to the store"
             summary={`${formatBytes(added.reduce((sum, each) => sum + each, 0))} in total`}
             values={added}

@@ -123,9 +123,9 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
 function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readonly withRoutine: boolean }) {
   const { cluster, store, items, truncated, recreatedCount, newestWriteAt } = page;
   const [selected, setSelected] = useState<ReadonlySet<DeletedObject>>(new Set());
-  const [opened, setOpened] = useState<DeletedObject>();
+  const [openedObject, setOpened] = useState<DeletedObject>();
   const [isRestoringAll, setRestoringAll] = useState(false);
-  const [shown, setShown] = useState(PAGE_SIZE);
+  const [shownCount, setShown] = useState(PAGE_SIZE);
   const restorable = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
   const unrestorable = items.length - restorable.length;
   const toSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
@@ -163,8 +163,8 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
     .join(' ');
   if (items.length === 0) return <Empty title="No deleted objects found">{coverage}</Empty>;
   return (
-    <div className={opened === undefined ? 'selectable-list' : 'keys'}>
-      <Stack gap="xs" className={opened === undefined ? undefined : 'mantine-visible-from-md'}>
+    <div className={openedObject === undefined ? 'selectable-list' : 'keys'}>
+      <Stack gap="xs" className={openedObject === undefined ? undefined : 'mantine-visible-from-md'}>
         <Group gap="sm">
           <Button size="compact-md" disabled={restorable.length === 0} onClick={() => setRestoringAll(true)}>
             Restore all {formatCount(restorable.length)}…
@@ -187,12 +187,12 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
             </tr>
           </thead>
           <tbody>
-            {items.slice(0, shown).map((object) => {
+            {items.slice(0, shownCount).map((object) => {
               const key = toKey(object.key, object.keyBase64);
               const name = formatKey(object.name === undefined ? key : toKey(object.name, undefined));
               const kind = escapeInvisibleCharacters(formatResource(object.resource, object.group));
               return (
-                <tr key={key.text} data-shown={object === opened || undefined}>
+                <tr key={key.text} data-shown={object === openedObject || undefined}>
                   <td>
                     <input
                       type="checkbox"
@@ -229,19 +229,19 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
             })}
           </tbody>
         </table>
-        {items.length > shown && (
+        {items.length > shownCount && (
           <Group>
-            <Button size="xs" variant="default" onClick={() => setShown(shown + 5 * PAGE_SIZE)}>
-              Show more ({formatCount(items.length - shown)} left)
+            <Button size="xs" variant="default" onClick={() => setShown(shownCount + 5 * PAGE_SIZE)}>
+              Show more ({formatCount(items.length - shownCount)} left)
             </Button>
           </Group>
         )}
       </Stack>
-      {opened !== undefined && (
+      {openedObject !== undefined && (
         <ObjectView
-          key={opened.key ?? opened.keyBase64}
-          point={{ id: opened.snapshot, cluster, store, atRevision: opened.deletedRevision - 1 }}
-          objectKey={toKey(opened.key, opened.keyBase64)}
+          key={openedObject.key ?? openedObject.keyBase64}
+          point={{ id: openedObject.snapshot, cluster, store, atRevision: openedObject.deletedRevision - 1 }}
+          objectKey={toKey(openedObject.key, openedObject.keyBase64)}
           onClose={() => setOpened(undefined)}
         />
       )}

@@ -7,7 +7,7 @@ type MassDeletion = components['schemas']['MassDeletion'];
 /** `configmaps: 12, secrets: 9`, largest first. */
 export function formatDeletedKinds(kinds: MassDeletion['kinds']): string {
   return Object.entries(kinds)
-    .sort(([, one], [, other]) => other - one)
+    .sort(([, countA], [, countB]) => countB - countA)
     .map(([kind, count]) => `${kind}: ${formatCount(count)}`)
     .join(', ');
 }

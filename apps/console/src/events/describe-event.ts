@@ -213,14 +213,14 @@ export function isProblem(tone: Tone): boolean {
 /** Lists the event types to request for a filter. No filter includes the progress events of backups. */
 export function listEventTypes(kind: Kind | undefined): CloudEvent['type'][] {
   return (Object.keys(DISPLAYS) as CloudEvent['type'][]).filter((type) => {
-    const [own, tone] = DISPLAYS[type];
+    const [display, tone] = DISPLAYS[type];
     // Committed backups are frequent, and an unverified one also emits its own event.
     const canBeProblem = typeof tone === 'string' ? isProblem(tone) : type !== 'backup.committed';
     return kind === 'wrong'
       ? canBeProblem
       : kind === undefined
-        ? canBeProblem || own !== undefined
-        : own === kind;
+        ? canBeProblem || display !== undefined
+        : display === kind;
   });
 }
 

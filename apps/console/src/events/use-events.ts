@@ -24,14 +24,14 @@ const RENDER_INTERVAL_MS = 200;
  * Over HTTP/1.1, all tabs of a browser share six connections. A page therefore opens one stream, and a hidden
  * tab closes it and catches up when it becomes visible.
  */
-export function useEvents(given: EventOptions) {
-  const [settings] = useState(() => ({ ...given, since: Date.now() }));
+export function useEvents(eventOptions: EventOptions) {
+  const [settings] = useState(() => ({ ...eventOptions, since: Date.now() }));
   const isVisible = useDocumentVisibility() === 'visible';
-  const received = useRef({
+  const receivedEvents = useRef({
     seen: [] as readonly CloudEvent[],
     after: `${settings.since - settings.lookBackMs}-0`,
   });
-  const [seen, setSeen] = useState<readonly CloudEvent[]>([]);
+  const [seenEvents, setSeen] = useState<readonly CloudEvent[]>([]);
   const [isLost, setLost] = useState(false);
   const [error, setError] = useState<unknown>();
   useEffect(() => {
@@ -40,7 +40,7 @@ export function useEvents(given: EventOptions) {
     const end = new AbortController();
     let hasNew = false;
     const renderTimer = setInterval(() => {
-      setSeen(received.current.seen);
+      setSeen(receivedEvents.current.seen);
       if (hasNew) onNew?.();
       hasNew = false;
     }, RENDER_INTERVAL_MS);
@@ -50,14 +50,14 @@ export function useEvents(given: EventOptions) {
       return answer;
     };
     const follow = async (): Promise<void> => {
-      const { after } = received.current;
+      const { after } = receivedEvents.current;
       const options = { types, cluster, after, signal: end.signal, onLost: () => setLost(true) };
       for await (const { id, event } of events({ url: API_URL, fetch: connect }, options)) {
-        received.current.after = id;
+        receivedEvents.current.after = id;
         if (filter?.(event) === false) continue;
         // Delivery is at least once, so drop an earlier copy of this event.
-        const others = received.current.seen.filter((each) => each.id !== event.id);
-        received.current.seen = [event, ...others].slice(0, limit);
+        const otherEvents = receivedEvents.current.seen.filter((each) => each.id !== event.id);
+        receivedEvents.current.seen = [event, ...otherEvents].slice(0, limit);
         hasNew ||= Date.parse(event.time) >= since;
       }
     };
@@ -67,5 +67,5 @@ export function useEvents(given: EventOptions) {
       end.abort();
     };
   }, [settings, isVisible]);
-  return { seen, isLost, error };
+  return { seen: seenEvents, isLost, error };
 }

@@ -40,7 +40,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
   return (
     <QueryResult query={drills}>
       {({ state, error, items }) => {
-        const shown = items.find(({ id }) => id === get('drill')) ?? items[0];
+        const shownDrill = items.find(({ id }) => id === get('drill')) ?? items[0];
         return (
           <Stack gap="md" maw={920}>
             <Group justify="space-between" gap="sm">
@@ -54,7 +54,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
                 canOperate &&
                 status.newest !== undefined && (
                   <Button loading={run.isPending} onClick={() => run.mutate()}>
-                    {shown?.passed === false ? 'Retry drill' : 'Run drill'}
+                    {shownDrill?.passed === false ? 'Retry drill' : 'Run drill'}
                   </Button>
                 )
               )}
@@ -67,10 +67,10 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
                 advice={error.advice}
               />
             )}
-            {shown === undefined ? (
+            {shownDrill === undefined ? (
               <Empty title="No drill has run yet" />
             ) : (
-              <DrillReportDetails report={shown} cluster={name} store={store} />
+              <DrillReportDetails report={shownDrill} cluster={name} store={store} />
             )}
             {items.length > 1 && (
               <section>
@@ -81,7 +81,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
                       <Link
                         href={clusterPath(name, 'drills', { drill: id })}
                         className="link"
-                        aria-current={id === shown?.id || undefined}
+                        aria-current={id === shownDrill?.id || undefined}
                       >
                         {formatTime(time)}
                       </Link>{' '}

@@ -45,7 +45,7 @@ export default function JobView({ id }: { readonly id: string }) {
     refetchInterval: ({ state: { data } }) =>
       data !== undefined && data.finishedAt === undefined ? 1000 : false,
   });
-  return <QueryResult query={job}>{(found) => <JobDetails job={found} />}</QueryResult>;
+  return <QueryResult query={job}>{(loadedJob) => <JobDetails job={loadedJob} />}</QueryResult>;
 }
 
 function JobDetails({ job }: { readonly job: Job }) {
@@ -122,8 +122,8 @@ function JobDetails({ job }: { readonly job: Job }) {
 
 function Stages({ job: { state, progress, startedAt } }: { readonly job: Job }) {
   const stages = Object.entries(BACKUP_STAGES);
-  const reached = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
-  const current = state === 'committed' ? stages.length : startedAt === undefined ? -1 : reached;
+  const currentStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
+  const current = state === 'committed' ? stages.length : startedAt === undefined ? -1 : currentStageIndex;
   return (
     <ol className="stages">
       {stages.map(([stage, label], index) => (

@@ -28,8 +28,8 @@ export default function NotificationsView() {
       <Title order={1}>Notifications</Title>
       <ProblemFindings problems={problems.filter(({ code }) => code === 'configuration.invalid')} />
       <QueryResult query={channels}>
-        {(all) =>
-          all.length === 0 ? (
+        {(channels) =>
+          channels.length === 0 ? (
             <Empty title="No notification channels">
               Nobody is alerted when a backup fails. Add Slack, Teams, PagerDuty, e-mail or a webhook under{' '}
               <code>webhooks</code> in the configuration file.
@@ -37,7 +37,7 @@ export default function NotificationsView() {
           ) : (
             <>
               <div>
-                {all.map((channel) => (
+                {channels.map((channel) => (
                   <WebhookChannel key={channel.name} channel={channel} />
                 ))}
               </div>

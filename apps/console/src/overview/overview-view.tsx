@@ -37,8 +37,8 @@ export function OverviewView() {
       {error !== null && clusters.error === null && <ErrorAlert error={error} onRetry={refetch} />}
       <SharedProblems problems={problems} clusters={clusters.data ?? []} />
       <QueryResult query={clusters}>
-        {(all) =>
-          all.length === 0 ? (
+        {(allClusters) =>
+          allClusters.length === 0 ? (
             <Card withBorder pb="xl">
               <Empty title="No clusters yet">
                 {isAdmin
@@ -48,7 +48,7 @@ export function OverviewView() {
               <Group justify="center">{addButton}</Group>
             </Card>
           ) : (
-            <FilteredClusters all={all} problems={problems} />
+            <FilteredClusters all={allClusters} problems={problems} />
           )
         }
       </QueryResult>
@@ -67,9 +67,9 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
   const filters = useFilters();
   const search = useDeferredValue(filters.get('search'));
   const order = filters.get('order') in ORDERS ? (filters.get('order') as Order) : undefined;
-  const found = all.filter((cluster) => matchesSearch(cluster, search));
+  const matchingClusters = all.filter((cluster) => matchesSearch(cluster, search));
   const state = filters.get('state');
-  const shown = useStableOrder(found, order).filter(
+  const shownClusters = useStableOrder(matchingClusters, order).filter(
     state in STATES ? STATES[state as keyof typeof STATES].test : () => true,
   );
   // The first render has only one screen of rows. The others follow in a deferred render.
@@ -79,7 +79,11 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
   return (
     <>
       <Group gap="sm" align="end" justify="space-between">
-        <StateCounts clusters={found} selected={state} onSelect={(next) => filters.set({ state: next })} />
+        <StateCounts
+          clusters={matchingClusters}
+          selected={state}
+          onSelect={(next) => filters.set({ state: next })}
+        />
         <Group gap="sm" align="end">
           <TextInput
             label="Search"
@@ -100,7 +104,7 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
           )}
         </Group>
       </Group>
-      {shown.length === 0 ? (
+      {shownClusters.length === 0 ? (
         <Empty title="No matching clusters">
           <Anchor component={Link} href="/">
             Show all
@@ -108,7 +112,7 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
         </Empty>
       ) : (
         <ClustersTable
-          groups={groupByLabel(group === '' ? shown.slice(0, limit) : shown, group)}
+          groups={groupByLabel(group === '' ? shownClusters.slice(0, limit) : shownClusters, group)}
           problems={problems}
         />
       )}
@@ -162,10 +166,11 @@ function useStableOrder(clusters: readonly Cluster[], order: Order | undefined):
   const isIdle = useIdle(IDLE_MS, { initialState: false });
   const sorted = sortClusters(clusters, order);
   const names = sorted.map(({ name }) => name);
-  const [frozen, setFrozen] = useState({ order, names });
-  const shouldResort = frozen.order !== order || (isIdle && frozen.names.join('\n') !== names.join('\n'));
+  const [frozenOrder, setFrozen] = useState({ order, names });
+  const shouldResort =
+    frozenOrder.order !== order || (isIdle && frozenOrder.names.join('\n') !== names.join('\n'));
   if (shouldResort) setFrozen({ order, names });
-  const positions = new Map((shouldResort ? names : frozen.names).map((name, at) => [name, at]));
+  const positions = new Map((shouldResort ? names : frozenOrder.names).map((name, at) => [name, at]));
   const position = ({ name }: Cluster): number => positions.get(name) ?? positions.size;
   return sorted.sort((a, b) => position(a) - position(b));
 }

@@ -47,9 +47,9 @@ export function CliCommands({ point, names, query }: CliCommandsProps) {
           : 'The API does not have this store’s owner key, so it cannot decrypt the data. Use the command line with that key:'}
       </Text>
       <QueryResult query={commands}>
-        {({ commands: found }) =>
+        {({ commands: commandTexts }) =>
           names.map((name) => {
-            const text = found[name];
+            const text = commandTexts[name];
             return (
               text !== undefined && (
                 <div key={name}>

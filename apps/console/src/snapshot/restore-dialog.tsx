@@ -44,11 +44,11 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
   const { cluster, store } = sources[0]!.point;
   const { canShowSecrets } = useStorePermissions({ store });
   const [showSecrets, setShowSecrets] = useState(withSecrets);
-  const [all, setAll] = useState(false);
+  const [isAllIncluded, setAll] = useState(false);
   const [recreate, setRecreate] = useState<readonly Recreatable[]>([]);
   const body = {
     store,
-    all,
+    all: isAllIncluded,
     showSecrets,
     recreate: [...recreate],
     sources: sources.map(({ point, keys, deleted = false }) => ({
@@ -91,7 +91,7 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
           <Switch
             label="Include owned objects"
             description="For example, the Pods of a Deployment."
-            checked={all}
+            checked={isAllIncluded}
             onChange={(event) => setAll(event.currentTarget.checked)}
           />
           {(Object.keys(RECREATABLE) as Recreatable[]).map((name) => (
@@ -111,7 +111,9 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
           ))}
         </Group>
         {omission !== undefined && <Finding tone="none" title="Not selected" message={omission} />}
-        <QueryResult query={manifest}>{(found) => <ManifestContents manifest={found} />}</QueryResult>
+        <QueryResult query={manifest}>
+          {(loadedManifest) => <ManifestContents manifest={loadedManifest} />}
+        </QueryResult>
       </Stack>
     </Modal>
   );

@@ -56,13 +56,13 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
   const tabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
     snapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
   const navigateToPoint = (next: PointChoice): void => {
-    const kept = Object.fromEntries(
+    const keptParameters = Object.fromEntries(
       ['key', 'base64', 'prefix', 'search'].map((name) => [name, get(name) || undefined]),
     );
     navigate(
       snapshotPath({ id: next.snapshot, cluster, store, atRevision: next.revision }, 'keys', {
         time: next.time,
-        ...kept,
+        ...keptParameters,
       }),
     );
   };
@@ -100,7 +100,9 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
           <SnapshotTab snapshot={choice.snapshot} cluster={cluster} store={store} />
         ) : tab === 'keys' ? (
           <QueryResult query={query}>
-            {(found) => <KeysView key={`${found.id}/${found.revision}`} point={found} />}
+            {(resolvedPoint) => (
+              <KeysView key={`${resolvedPoint.id}/${resolvedPoint.revision}`} point={resolvedPoint} />
+            )}
           </QueryResult>
         ) : tab === 'diff' ? (
           <ChangesView cluster={cluster} store={store} choice={choice} />
@@ -119,6 +121,8 @@ function SnapshotTab({
 }: { readonly snapshot: string } & Pick<PointPageProps, 'cluster' | 'store'>) {
   const record = useQuery(snapshotQuery(snapshot, { cluster, store }));
   return (
-    <QueryResult query={record}>{(found) => <SnapshotDetails key={found.id} record={found} />}</QueryResult>
+    <QueryResult query={record}>
+      {(loadedRecord) => <SnapshotDetails key={loadedRecord.id} record={loadedRecord} />}
+    </QueryResult>
   );
 }

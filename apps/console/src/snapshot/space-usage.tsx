@@ -23,7 +23,7 @@ interface PrefixUsage {
   readonly bytes: number;
 }
 
-const SHOWN = 8;
+const MAX_PARTS_SHOWN = 8;
 
 /** The largest key prefixes. For operators the sizes include all versions of a key, for readers only the current one. */
 export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
@@ -45,7 +45,7 @@ export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
       {canCount || canBrowse ? (
         record.encoding === 'rows' && (
           <QueryResult query={parts}>
-            {(found) => <UsageBars parts={found} point={record} isLinked={canBrowse} />}
+            {(loadedParts) => <UsageBars parts={loadedParts} point={record} isLinked={canBrowse} />}
           </QueryResult>
         )
       ) : (
@@ -64,7 +64,7 @@ interface BarsProps {
 function UsageBars({ parts, point, isLinked }: BarsProps) {
   const [isExpanded, setExpanded] = useState(false);
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
-  const most = parts[0]?.bytes ?? 1;
+  const largestBytes = parts[0]?.bytes ?? 1;
   return (
     <Table verticalSpacing={4} className="bars">
       <Table.Thead>
@@ -75,7 +75,7 @@ function UsageBars({ parts, point, isLinked }: BarsProps) {
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {(isExpanded ? parts : parts.slice(0, SHOWN)).map(({ prefix, name, keys, bytes }) => (
+        {(isExpanded ? parts : parts.slice(0, MAX_PARTS_SHOWN)).map(({ prefix, name, keys, bytes }) => (
           <Table.Tr key={prefix}>
             <Table.Td className="long">
               {isLinked ? (
@@ -90,7 +90,7 @@ function UsageBars({ parts, point, isLinked }: BarsProps) {
               <Text span size="xs" c="dimmed">
                 {pluralize(keys, 'key')}
               </Text>
-              <Progress value={(100 * bytes) / most} size={6} mt={2} aria-hidden />
+              <Progress value={(100 * bytes) / largestBytes} size={6} mt={2} aria-hidden />
             </Table.Td>
             <Table.Td ta="right" className="nowrap">
               {formatBytes(bytes)}
@@ -99,11 +99,11 @@ function UsageBars({ parts, point, isLinked }: BarsProps) {
           </Table.Tr>
         ))}
       </Table.Tbody>
-      {parts.length > SHOWN && !isExpanded && (
+      {parts.length > MAX_PARTS_SHOWN && !isExpanded && (
         <Table.Caption>
           <Anchor component="button" type="button" size="sm" onClick={() => setExpanded(true)}>
-            Show {formatCount(parts.length - SHOWN)} more (
-            {formatBytes(parts.slice(SHOWN).reduce((sum, { bytes }) => sum + bytes, 0))})
+            Show {formatCount(parts.length - MAX_PARTS_SHOWN)} more (
+            {formatBytes(parts.slice(MAX_PARTS_SHOWN).reduce((sum, { bytes }) => sum + bytes, 0))})
           </Anchor>
         </Table.Caption>
       )}

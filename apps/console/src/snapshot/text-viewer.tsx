@@ -63,12 +63,12 @@ function HighlightedYaml({ text }: { readonly text: string }) {
   );
 }
 
-function toFileName(name: string, ending: string): string {
+function toFileName(name: string, extension: string): string {
   return `${name
     .split('/')
     .at(-1)!
     .replaceAll(/[^\w.-]+/g, '_')
-    .slice(0, 100)}.${ending}`;
+    .slice(0, 100)}.${extension}`;
 }
 
 /** Starts a browser download of the content. */

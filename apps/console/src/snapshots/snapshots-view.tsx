@@ -17,14 +17,16 @@ type SnapshotFilters = Readonly<Record<(typeof FILTERS)[number], string>>;
 export default function SnapshotsView() {
   usePageTitle('Snapshots');
   const filters = useFilters();
-  const wanted = Object.fromEntries(FILTERS.map((name) => [name, filters.get(name)])) as SnapshotFilters;
+  const snapshotFilters = Object.fromEntries(
+    FILTERS.map((name) => [name, filters.get(name)]),
+  ) as SnapshotFilters;
   // Changing a filter returns to the first page.
   const setFilter = (name: keyof SnapshotFilters) => (value: string | null) =>
     filters.set({ [name]: value, cursor: null });
   const { data: stores = [] } = useQuery(storesQuery);
   const page = useQuery({
-    queryKey: ['snapshots', wanted],
-    queryFn: () => fetchSnapshots(wanted),
+    queryKey: ['snapshots', snapshotFilters],
+    queryFn: () => fetchSnapshots(snapshotFilters),
     placeholderData: keepPreviousData,
     // The list does not refresh by itself, so rows do not move while the user reads them.
     staleTime: Infinity,
@@ -33,7 +35,7 @@ export default function SnapshotsView() {
     <Stack gap="md">
       <Title order={1}>Snapshots</Title>
       <Group gap="sm" align="end">
-        <ClusterSelect value={wanted.cluster} onChange={setFilter('cluster')} />
+        <ClusterSelect value={snapshotFilters.cluster} onChange={setFilter('cluster')} />
         <FilterSelect
           name="store"
           label="Store"
@@ -51,16 +53,16 @@ export default function SnapshotsView() {
             key={name}
             type="date"
             label={`${name === 'from' ? 'From' : 'To'} (${formatZone()})`}
-            value={wanted[name]}
+            value={snapshotFilters[name]}
             onChange={(event) => setFilter(name)(event.currentTarget.value)}
             w={150}
           />
         ))}
         <TextInput
-          key={wanted.label}
+          key={snapshotFilters.label}
           label="Label"
           placeholder="name=value"
-          defaultValue={wanted.label}
+          defaultValue={snapshotFilters.label}
           pattern="[^=]+=.*"
           onBlur={({ currentTarget }) =>
             currentTarget.reportValidity() && setFilter('label')(currentTarget.value)
@@ -70,11 +72,11 @@ export default function SnapshotsView() {
         />
       </Group>
       <QueryResult query={page}>
-        {(found) => (
+        {(loadedPage) => (
           <SnapshotsTable
-            page={found}
+            page={loadedPage}
             isStale={page.isPlaceholderData}
-            cursor={wanted.cursor}
+            cursor={snapshotFilters.cursor}
             onPageChange={(cursor) => filters.set({ cursor }, { replace: false })}
             onRefresh={page.refetch}
           />
@@ -89,8 +91,14 @@ export default function SnapshotsView() {
  */
 const MAX_EMPTY_PAGES = 5;
 
-async function fetchSnapshots({ from, to, label, cursor, ...same }: SnapshotFilters): Promise<SnapshotPage> {
-  const { cluster, store, proof } = same;
+async function fetchSnapshots({
+  from,
+  to,
+  label,
+  cursor,
+  ...otherFilters
+}: SnapshotFilters): Promise<SnapshotPage> {
+  const { cluster, store, proof } = otherFilters;
   const query = {
     cluster: cluster || undefined,
     store: store || undefined,
@@ -100,11 +108,11 @@ async function fetchSnapshots({ from, to, label, cursor, ...same }: SnapshotFilt
     label: label === '' ? undefined : [label],
   };
   let next: string | undefined = cursor || undefined;
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     const page: SnapshotPage = await bodyOf(
       api.GET('/v1/snapshots', { params: { query: { ...query, cursor: next } } }),
     );
-    if (page.items.length > 0 || page.next === undefined || tries === MAX_EMPTY_PAGES) return page;
+    if (page.items.length > 0 || page.next === undefined || attempt === MAX_EMPTY_PAGES) return page;
     next = page.next;
   }
 }

@@ -24,9 +24,9 @@ export function GrowthPlot({ store }: { readonly store: string }) {
               </Text>
             );
           }
-          const grown = values.at(-1)! - values[0]!;
+          const growthBytes = values.at(-1)! - values[0]!;
           const days = Math.round((times.at(-1)! - times[0]!) / 86_400);
-          const summary = `${grown < 0 ? '−' : '+'}${formatBytes(Math.abs(grown))} in ${pluralize(days, 'day')}`;
+          const summary = `${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))} in ${pluralize(days, 'day')}`;
           return <Plot title="Size" summary={summary} times={times} values={values} />;
         }}
       </QueryResult>

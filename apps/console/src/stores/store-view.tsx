@@ -24,8 +24,8 @@ export default function StoreView({ store: name }: { readonly store: string }) {
     <Stack gap="lg">
       <Title order={1}>{name}</Title>
       <QueryResult query={stores}>
-        {(all) => {
-          const store = all.find((each) => each.name === name);
+        {(allStores) => {
+          const store = allStores.find((each) => each.name === name);
           return store === undefined ? (
             <Empty title={`There is no store named ${name}`}>
               <Anchor component={Link} href="/stores">
@@ -33,7 +33,7 @@ export default function StoreView({ store: name }: { readonly store: string }) {
               </Anchor>
             </Empty>
           ) : (
-            <StoreSections store={store} all={all} />
+            <StoreSections store={store} all={allStores} />
           );
         }}
       </QueryResult>
@@ -54,7 +54,9 @@ function StoreSections({ store, all }: { readonly store: Store; readonly all: re
       {!isLimited && (
         <>
           <GrowthPlot store={store.name} />
-          <QueryResult query={maintenance}>{(kept) => <MaintenanceSummary kept={kept} />}</QueryResult>
+          <QueryResult query={maintenance}>
+            {(maintenanceStatus) => <MaintenanceSummary kept={maintenanceStatus} />}
+          </QueryResult>
         </>
       )}
       <StoreReplication store={store} all={all} />
@@ -137,7 +139,7 @@ const PENDING_REASONS: Record<string, string> = {
 };
 
 function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonly kept: Maintenance }) {
-  const waiting = prune.last?.waiting ?? [];
+  const waitingClusters = prune.last?.waiting ?? [];
   return (
     <div className="halves">
       <section>
@@ -150,7 +152,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
               : `The last prune marked ${pluralize(prune.last.forgotten, 'snapshot')} for deletion, deleted ${pluralize(prune.last.removed, 'snapshot')} and freed ${formatBytes(prune.last.freed.bytes)}, `}
           {prune.last !== undefined && <RelativeTime time={prune.last.finishedAt} />}
         </Text>
-        {waiting.length > 0 && (
+        {waitingClusters.length > 0 && (
           <table className="rows">
             <thead>
               <tr>
@@ -160,7 +162,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
               </tr>
             </thead>
             <tbody>
-              {waiting.map(({ why, bytes, from }) => (
+              {waitingClusters.map(({ why, bytes, from }) => (
                 <tr key={why}>
                   <td>{PENDING_REASONS[why] ?? why}</td>
                   <td className="number">{formatBytes(bytes)}</td>

@@ -18,11 +18,11 @@ export default function StoresView() {
     <Stack gap="md">
       <Title order={1}>Stores</Title>
       <QueryResult query={stores}>
-        {(all) =>
-          all.length === 0 ? (
+        {(allStores) =>
+          allStores.length === 0 ? (
             <Empty title="No stores">Add a store to the configuration file of the services.</Empty>
           ) : (
-            <StoresTable stores={all} />
+            <StoresTable stores={allStores} />
           )
         }
       </QueryResult>
@@ -32,7 +32,7 @@ export default function StoresView() {
 
 function StoresTable({ stores }: { readonly stores: readonly Store[] }) {
   const isLimited = useIsLimitedToClusters();
-  const kept = useQueries({
+  const maintenanceQueries = useQueries({
     queries: stores.map(({ name }) => ({ ...maintenanceQuery(name), enabled: !isLimited })),
   });
   return (
@@ -49,7 +49,7 @@ function StoresTable({ stores }: { readonly stores: readonly Store[] }) {
       </thead>
       <tbody>
         {stores.map((store, at) => (
-          <StoreRows key={store.name} store={store} maintenance={kept[at]!.data} />
+          <StoreRows key={store.name} store={store} maintenance={maintenanceQueries[at]!.data} />
         ))}
       </tbody>
     </table>

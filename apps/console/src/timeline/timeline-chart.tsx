@@ -34,7 +34,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const { activity, bucketSeconds, ranges, gaps, rollbacks, massDeletions } = timeline;
   const [since, until] = [Date.parse(timeline.since), Date.parse(timeline.until)];
   const scale = createTimeScale(since, until, Math.max(width, 1));
-  const visible = snapshots.filter(({ time }) => Date.parse(time) >= since);
+  const visibleSnapshots = snapshots.filter(({ time }) => Date.parse(time) >= since);
   const selected = selectedTime === undefined ? until : Date.parse(selectedTime);
   const hasActivity = activity.length > 0;
   const cutOff = hasActivity ? 0 : ACTIVITY_HEIGHT;
@@ -51,7 +51,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
     const x = event.clientX - left;
     const distance = (time: string): number => Math.abs(scale.toX(time) - x);
     const deletion = massDeletions.find(({ since: time }) => distance(time) <= SNAP_PIXELS);
-    const [nearest] = visible.toSorted((a, b) => distance(a.time) - distance(b.time));
+    const [nearest] = visibleSnapshots.toSorted((a, b) => distance(a.time) - distance(b.time));
     const isOnPoints = event.clientY - top + cutOff > LANES.points[0] - 2 * SNAP_PIXELS;
     if (isOnPoints && nearest !== undefined && distance(nearest.time) <= SNAP_PIXELS)
       onSelect({ snapshot: nearest.id });
@@ -87,8 +87,9 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   };
   const peakWrites = Math.max(0, ...activity.map(({ writes }) => writes));
   const peakDeletions = Math.max(0, ...activity.map(({ deletions }) => deletions));
-  const per = bucketSeconds === 60 ? 'minute' : formatDuration(bucketSeconds);
-  const laneLabel = (name: string, peak: number): string => `${name} per ${per} (peak ${formatCount(peak)})`;
+  const bucketLabel = bucketSeconds === 60 ? 'minute' : formatDuration(bucketSeconds);
+  const laneLabel = (name: string, peak: number): string =>
+    `${name} per ${bucketLabel} (peak ${formatCount(peak)})`;
   const hoverTime = hoverX === undefined ? undefined : scale.toTime(hoverX);
   const hovered = activity.find(
     ({ time }) =>
@@ -151,7 +152,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
             {gaps.map(({ begins, ends }) => (
               <rect key={begins} className="gap" {...span(begins, ends)} />
             ))}
-            {visible.map(({ id, store, time, proof }) => (
+            {visibleSnapshots.map(({ id, store, time, proof }) => (
               <circle
                 key={id + store}
                 className="snapshot"

@@ -52,7 +52,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   const point = useQuery({ ...pointQuery, queryKey: [...pointQuery.queryKey, ...newest] as never });
   const select = (next: PointChoice): void =>
     set({ point: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
-  const found = point.data;
+  const resolvedPoint = point.data;
   return (
     <Card withBorder component="section" aria-label="Timeline">
       <Stack gap="sm">
@@ -71,7 +71,9 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
             <TimelineChart
               timeline={data}
               snapshots={snapshots}
-              selectedTime={choice.time === 'now' ? found?.time : (choice.time ?? found?.time)}
+              selectedTime={
+                choice.time === 'now' ? resolvedPoint?.time : (choice.time ?? resolvedPoint?.time)
+              }
               onSelect={select}
             />
           )}
@@ -85,30 +87,30 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
         )}
         <Group justify="space-between" align="end" gap="sm">
           <PointPicker label="Restore point" cluster={name} store={store} value={choice} onChange={select} />
-          {found !== undefined && (
+          {resolvedPoint !== undefined && (
             <Group gap="xs">
-              <Button component={Link} variant="default" href={snapshotPath(found, 'keys')}>
+              <Button component={Link} variant="default" href={snapshotPath(resolvedPoint, 'keys')}>
                 Browse
               </Button>
               <Button
                 component={Link}
                 variant="default"
                 href={comparePath(
-                  found,
-                  choice.time === 'now' ? undefined : toPointChoice(found),
+                  resolvedPoint,
+                  choice.time === 'now' ? undefined : toPointChoice(resolvedPoint),
                   NEWEST_WRITE,
                 )}
               >
                 {choice.time === 'now' ? 'Compare' : 'Compare with newest'}
               </Button>
-              <Button component={Link} variant="default" href={restorePath(found)}>
+              <Button component={Link} variant="default" href={restorePath(resolvedPoint)}>
                 Restore to this point…
               </Button>
             </Group>
           )}
         </Group>
         <div role="status" className="point-summary">
-          {found !== undefined && <PointSummary point={found} />}
+          {resolvedPoint !== undefined && <PointSummary point={resolvedPoint} />}
         </div>
         {point.error !== null && <ErrorAlert error={point.error} />}
       </Stack>

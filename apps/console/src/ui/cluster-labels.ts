@@ -3,8 +3,8 @@ import { escapeInvisibleCharacters } from './printable.ts';
 
 /** The values of a cluster's labels on one line, without the labels that the controller adds for itself. */
 export function summarizeLabels({ labels }: Cluster): string {
-  const own = Object.entries(labels).filter(([name]) => !name.startsWith('etcd-kloset.io/'));
-  return escapeInvisibleCharacters(own.map(([, value]) => value).join(' · '));
+  const userLabels = Object.entries(labels).filter(([name]) => !name.startsWith('etcd-kloset.io/'));
+  return escapeInvisibleCharacters(userLabels.map(([, value]) => value).join(' · '));
 }
 
 /** `team=shop, stage=test`. */

@@ -37,7 +37,7 @@ export function FilterSelect({ name, label, none, options }: FilterProps) {
   return (
     <NativeSelect
       label={label}
-      data={[['', none], ...options].map(([value, shown]) => ({ value, label: shown }))}
+      data={[['', none], ...options].map(([value, label]) => ({ value, label }))}
       value={filters.get(name)}
       // Changing a filter returns to the first page.
       onChange={({ currentTarget }) => filters.set({ [name]: currentTarget.value, cursor: null })}

@@ -15,8 +15,8 @@ export function formatCount(count: number): string {
 }
 
 /** `1 snapshot`, `2 snapshots`. */
-export function pluralize(count: number, one: string, many = `${one}s`): string {
-  return `${formatCount(count)} ${count === 1 ? one : many}`;
+export function pluralize(count: number, singular: string, many = `${singular}s`): string {
+  return `${formatCount(count)} ${count === 1 ? singular : many}`;
 }
 
 const UNITS = [
@@ -28,16 +28,16 @@ const UNITS = [
 
 /** `3 d`, `12 min`, `40 s`. A duration of one or two hours or days includes the next smaller unit: `1 h 20 min`. */
 export function formatDuration(seconds: number): string {
-  const whole = Math.max(0, Math.round(seconds));
+  const wholeSeconds = Math.max(0, Math.round(seconds));
   const at = Math.max(
-    UNITS.findIndex(([, each]) => whole >= each),
+    UNITS.findIndex(([, each]) => wholeSeconds >= each),
     0,
   );
-  const [unit, size] = whole === 0 ? UNITS[3] : UNITS[at]!;
-  const count = Math.floor(whole / size);
+  const [unit, size] = wholeSeconds === 0 ? UNITS[3] : UNITS[at]!;
+  const count = Math.floor(wholeSeconds / size);
   const smaller = UNITS[at + 1];
   const rest =
-    smaller === undefined || size < 3600 || count >= 3 ? 0 : Math.floor((whole % size) / smaller[1]);
+    smaller === undefined || size < 3600 || count >= 3 ? 0 : Math.floor((wholeSeconds % size) / smaller[1]);
   return rest === 0 ? `${count} ${unit}` : `${count} ${unit} ${rest} ${smaller![0]}`;
 }
 
@@ -59,14 +59,14 @@ export function asSentence(message: string): string {
 
 /** Compares names in natural order, so that `prod-9` comes before `prod-10`. */
 export function compareNatural(a: string, b: string): number {
-  const [one, other] = [a, b].map((name) =>
+  const [first, second] = [a, b].map((name) =>
     name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(20, '0')),
   );
-  return Number(one! > other!) - Number(one! < other!);
+  return Number(first! > second!) - Number(first! < second!);
 }
 
 /** `a, b, c and 4 more`. */
 export function formatNames(names: readonly string[], limit = 5): string {
-  const shown = names.slice(0, limit).join(', ');
-  return names.length > limit ? `${shown} and ${formatCount(names.length - limit)} more` : shown;
+  const shownNames = names.slice(0, limit).join(', ');
+  return names.length > limit ? `${shownNames} and ${formatCount(names.length - limit)} more` : shownNames;
 }

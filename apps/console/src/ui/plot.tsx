@@ -61,7 +61,7 @@ export function Plot({
           x: {
             range: (_plot, first, last) => (first === last ? [first - 1800, last + 1800] : [first, last]),
           },
-          y: { range: (_plot, _least, most) => [0, Math.max(most, 1) * 1.1] },
+          y: { range: (_plot, _min, max) => [0, Math.max(max, 1) * 1.1] },
         },
         cursor: { y: false, drag: { x: false, y: false }, points: { size: 7 } },
         axes: [

@@ -4,11 +4,11 @@ import { formatCount } from './format.ts';
  * Invisible characters, and characters that change how the surrounding text is displayed, such as
  * right-to-left marks.
  */
-const HIDDEN = /[^\P{C}\n\t]|[\u2028\u2029]/gu;
+const INVISIBLE_CHARACTERS = /[^\P{C}\n\t]|[\u2028\u2029]/gu;
 
 /** Makes invisible characters visible. A right-to-left mark becomes `\u{202e}`. */
 export function escapeInvisibleCharacters(text: string): string {
-  return text.replace(HIDDEN, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
+  return text.replace(INVISIBLE_CHARACTERS, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
 }
 
 /** An etcd key as the API returns it: plain text, or base64 if it is not UTF-8. */
@@ -54,8 +54,8 @@ export function formatResource(resource?: string | null, group?: string | null):
 const SHOWN_CHARACTERS = 100_000;
 
 /** Returns the start of a long text. It cuts at a line break if there is one nearby. */
-export function truncateText(text: string, most = SHOWN_CHARACTERS): string {
-  if (text.length <= most) return text;
-  const line = text.lastIndexOf('\n', most);
-  return text.slice(0, line > most / 2 ? line + 1 : most).toWellFormed();
+export function truncateText(text: string, maxLength = SHOWN_CHARACTERS): string {
+  if (text.length <= maxLength) return text;
+  const line = text.lastIndexOf('\n', maxLength);
+  return text.slice(0, line > maxLength / 2 ? line + 1 : maxLength).toWellFormed();
 }

@@ -91,11 +91,11 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
   return {
     async clusters(labels) {
       const label = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
-      const found: ClusterView[] = [];
+      const clusters: ClusterView[] = [];
       const pages = (cursor?: string): Promise<Answered<Schemas['ClusterPage']>> =>
         client.GET('/v1/clusters', { params: { query: { label, limit: Number(PAGE_SIZE), cursor } } });
-      for await (const each of itemsOf(pages)) found.push(each);
-      return found;
+      for await (const each of itemsOf(pages)) clusters.push(each);
+      return clusters;
     },
     register: (name, definition, version) =>
       bodyOf(

@@ -97,10 +97,11 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       const namespace = getString(cert, 'namespace');
       if (spec?.['driver'] !== 'etcd') return 'its driver is not etcd';
       if (namespace === undefined) return NOT_IN_SECRETS;
-      const toSecretEntry = (found: Fields | undefined): SecretEntry | undefined => {
-        const [name, keyPath] = [getString(found, 'name'), getString(found, 'keyPath')];
+      const toSecretEntry = (reference: Fields | undefined): SecretEntry | undefined => {
+        const [name, keyPath] = [getString(reference, 'name'), getString(reference, 'keyPath')];
         // A BackupTarget can only refer to Secrets in its own namespace.
-        const isUsable = found?.['namespace'] === namespace && name !== undefined && keyPath !== undefined;
+        const isUsable =
+          reference?.['namespace'] === namespace && name !== undefined && keyPath !== undefined;
         return isUsable ? entry(name, keyPath) : undefined;
       };
       const tls = { ca: toSecretEntry(ca), cert: toSecretEntry(cert), key: toSecretEntry(key) };
@@ -178,14 +179,14 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     includes: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
     find(set) {
-      const found = locateLabelledStatefulSet(set, 'cluster', (name) => ({
+      const location = locateLabelledStatefulSet(set, 'cluster', (name) => ({
         // Cluster API names each Secret `<cluster>-<purpose>`, and stores a CA certificate under `tls.crt`.
         ca: entry(`${name}-etcd`, 'tls.crt'),
         ...clientCertificateEntries(`${name}-apiserver-etcd-client`),
       }));
-      return typeof found === 'string'
-        ? found
-        : { ...found, keys: ['ca', 'sa', 'proxy'].map((use) => `${found.name}-${use}`) };
+      return typeof location === 'string'
+        ? location
+        : { ...location, keys: ['ca', 'sa', 'proxy'].map((purpose) => `${location.name}-${purpose}`) };
     },
   },
   vcluster: {
@@ -285,9 +286,9 @@ function locateLabelledStatefulSet(
   buildTls: (name: string) => EtcdConnection['tls'],
 ): EtcdConnection | string {
   const name = set.metadata.labels?.[label];
-  const found = locateStatefulSet(set, 'https://');
+  const location = locateStatefulSet(set, 'https://');
   if (name === undefined) return `it has no label ${label}`;
-  return typeof found === 'string' ? found : { ...found, name, tls: buildTls(name) };
+  return typeof location === 'string' ? location : { ...location, name, tls: buildTls(name) };
 }
 
 function locateStatefulSet(
@@ -336,6 +337,6 @@ function getObject(from: Fields | undefined, ...path: readonly string[]): Fields
 }
 
 function getString(from: Fields | undefined, field: string): string | undefined {
-  const found = from?.[field];
-  return typeof found === 'string' && found !== '' ? found : undefined;
+  const value = from?.[field];
+  return typeof value === 'string' && value !== '' ? value : undefined;
 }

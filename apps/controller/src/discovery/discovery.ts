@@ -22,7 +22,7 @@ export class Discovery {
   readonly #management: ManagementCluster;
   readonly #discover: ControllerConfig['discover'];
   readonly #log: Pick<Logger, 'warn'>;
-  #skipped: readonly Skipped[] = [];
+  #skippedObjects: readonly Skipped[] = [];
 
   constructor(
     management: ManagementCluster,
@@ -36,16 +36,16 @@ export class Discovery {
 
   /** The control planes that the last round skipped. */
   get skipped(): readonly Skipped[] {
-    return this.#skipped;
+    return this.#skippedObjects;
   }
 
   async round(): Promise<void> {
     const management = this.#management;
     const existing = management.targets.all();
     if (existing === undefined) return;
-    const found = await findTargets(management.kube, this.#discover);
-    const skipped = [...found.skipped];
-    for (const desired of found.targets) {
+    const discoveryResult = await findTargets(management.kube, this.#discover);
+    const skippedObjects = [...discoveryResult.skipped];
+    for (const desired of discoveryResult.targets) {
       try {
         await createOrUpdateTarget(management, existing, desired);
       } catch (error) {
@@ -53,13 +53,17 @@ export class Discovery {
         if (hasKubeStatus(error, 409)) continue;
         const { namespace, name, labels } = desired.metadata;
         const kind = labels[FOUND_BY] as Skipped['kind'];
-        skipped.push({ kind, object: `BackupTarget ${namespace}/${name}`, reason: describeError(error) });
+        skippedObjects.push({
+          kind,
+          object: `BackupTarget ${namespace}/${name}`,
+          reason: describeError(error),
+        });
       }
     }
-    const reported = new Set(this.#skipped.map((each) => JSON.stringify(each)));
-    for (const each of skipped.filter((entry) => !reported.has(JSON.stringify(entry))))
+    const reportedSkips = new Set(this.#skippedObjects.map((each) => JSON.stringify(each)));
+    for (const each of skippedObjects.filter((entry) => !reportedSkips.has(JSON.stringify(entry))))
       this.#log.warn('Discovery skipped a control plane.', { kubernetes: management.name, ...each });
-    this.#skipped = skipped;
+    this.#skippedObjects = skippedObjects;
   }
 }
 

@@ -43,7 +43,7 @@ export async function findTargets(
   discover: ControllerConfig['discover'],
 ): Promise<{ targets: readonly DiscoveredTarget[]; skipped: readonly Skipped[] }> {
   const targets = new Map<string, DiscoveredTarget>();
-  const skipped: Skipped[] = [];
+  const skippedObjects: Skipped[] = [];
   const failed = new Set<DiscoveredKind>();
   for (const { kind, selector, spec } of discover) {
     let objects: readonly ControlPlaneObject[];
@@ -55,20 +55,20 @@ export async function findTargets(
       objects = await listControlPlanesOfKind(kube, kind, selector);
     } catch (error) {
       failed.add(kind);
-      skipped.push({ kind, object: `every ${KINDS[kind].kind}`, reason: describeError(error) });
+      skippedObjects.push({ kind, object: `every ${KINDS[kind].kind}`, reason: describeError(error) });
       continue;
     }
     for (const object of objects) {
-      const built = buildTarget(kind, object, spec);
-      const { namespace, name } = typeof built === 'string' ? object.metadata : built.metadata;
+      const builtTarget = buildTarget(kind, object, spec);
+      const { namespace, name } = typeof builtTarget === 'string' ? object.metadata : builtTarget.metadata;
       const place = [namespace, name].filter(Boolean).join('/');
       if (targets.has(place)) continue;
-      if (typeof built === 'string')
-        skipped.push({ kind, object: `${KINDS[kind].kind} ${place}`, reason: built });
-      else targets.set(place, built);
+      if (typeof builtTarget === 'string')
+        skippedObjects.push({ kind, object: `${KINDS[kind].kind} ${place}`, reason: builtTarget });
+      else targets.set(place, builtTarget);
     }
   }
-  return { targets: [...targets.values()], skipped };
+  return { targets: [...targets.values()], skipped: skippedObjects };
 }
 
 async function listControlPlanesOfKind(
@@ -76,8 +76,8 @@ async function listControlPlanesOfKind(
   kind: DiscoveredKind,
   selector: string | undefined,
 ): Promise<readonly ControlPlaneObject[]> {
-  const { apiVersion, plural, selector: own, includes = () => true } = KINDS[kind];
-  const labels = [own, selector].filter((each) => each !== undefined).join(',');
+  const { apiVersion, plural, selector: kindSelector, includes = () => true } = KINDS[kind];
+  const labels = [kindSelector, selector].filter((each) => each !== undefined).join(',');
   try {
     return (await kube.list<ControlPlaneObject>(`/apis/${apiVersion}/${plural}`, labels)).items.filter(
       includes,
@@ -99,11 +99,11 @@ function buildTarget(
   spec: Readonly<Record<string, unknown>>,
 ): DiscoveredTarget | string {
   const { apiVersion, kind, find } = KINDS[foundBy];
-  const found = find(object);
-  if (typeof found === 'string') return found;
-  if (found.endpoints.length === 0) return 'it has no etcd members';
+  const location = find(object);
+  if (typeof location === 'string') return location;
+  if (location.endpoints.length === 0) return 'it has no etcd members';
   const { name, uid } = object.metadata;
-  const { namespace, name: targetName = name, keys = [], ...where } = found;
+  const { namespace, name: targetName = name, keys = [], ...where } = location;
   const targetSpec = { ...where, ...spec } as unknown as TargetSpec;
   return {
     apiVersion: `${GROUP}/${VERSION}`,

@@ -126,7 +126,7 @@ export class KubeClient {
   }
 
   async #call<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
-    const what = `${method} ${path.replace(/\?.*/, '')}`;
+    const requestText = `${method} ${path.replace(/\?.*/, '')}`;
     const signedIn = await this.#signIn();
     const { server, dispatcher, headers } = signedIn;
     let answer: Dispatcher.ResponseData;
@@ -172,7 +172,8 @@ export class KubeClient {
       await sleep(pauseMs);
       return this.#call(method, path, body, attempt + 1);
     }
-    if (answer.statusCode >= 300) throw new KubeApiError(what, answer.statusCode, parseErrorMessage(text));
+    if (answer.statusCode >= 300)
+      throw new KubeApiError(requestText, answer.statusCode, parseErrorMessage(text));
     return JSON.parse(text) as Answer;
   }
 
@@ -185,12 +186,12 @@ export class KubeClient {
 
   async #signIn(): Promise<SignedIn> {
     const last = this.#signedIn;
-    const known = await last?.catch(() => undefined);
-    if (known !== undefined && known.until > performance.now()) return known;
+    const cachedResult = await last?.catch(() => undefined);
+    if (cachedResult !== undefined && cachedResult.until > performance.now()) return cachedResult;
     if (last === this.#signedIn) {
       this.#signedIn = this.#newSignIn();
       // Close the previous connections only after their running requests have finished or timed out.
-      setTimeout(() => void closeDispatcher(known), TIMEOUT_MS).unref();
+      setTimeout(() => void closeDispatcher(cachedResult), TIMEOUT_MS).unref();
     }
     return this.#signedIn!;
   }

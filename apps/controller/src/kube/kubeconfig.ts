@@ -16,7 +16,7 @@ export interface KubeconfigSource {
 export class KubeconfigFile implements KubeconfigSource {
   readonly #file: string;
   /** Reused while the file is unchanged, because it caches the token of an `exec` credential helper. */
-  #loaded: { readonly text: string; readonly config: KubeConfig } | undefined;
+  #loadedConfig: { readonly text: string; readonly config: KubeConfig } | undefined;
 
   constructor(file: string) {
     this.#file = file;
@@ -26,14 +26,14 @@ export class KubeconfigFile implements KubeconfigSource {
     const file = this.#file;
     try {
       const text = readFileSync(file, 'utf8');
-      if (this.#loaded?.text !== text) {
+      if (this.#loadedConfig?.text !== text) {
         const config = new KubeConfig();
         config.loadFromString(text);
         config.makePathsAbsolute(path.dirname(file));
-        this.#loaded = { text, config };
+        this.#loadedConfig = { text, config };
       }
-      applyTokenFile(this.#loaded.config, text, path.dirname(file));
-      return this.#loaded.config;
+      applyTokenFile(this.#loadedConfig.config, text, path.dirname(file));
+      return this.#loadedConfig.config;
     } catch (cause) {
       // A YAML error is not attached as the cause, because it quotes the file, which holds credentials.
       const isSystemError = cause instanceof Error && 'syscall' in cause;
@@ -47,7 +47,7 @@ export class KubeconfigFile implements KubeconfigSource {
   }
 
   invalidate(): void {
-    this.#loaded = undefined;
+    this.#loadedConfig = undefined;
   }
 }
 

@@ -42,7 +42,7 @@ export async function planHyperShiftRestore(
     value: 'true',
     previous: spec?.pausedUntil,
   });
-  const found = locate(controlPlane);
+  const location = locate(controlPlane);
   return {
     pauses: [
       pause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),
@@ -52,6 +52,6 @@ export async function planHyperShiftRestore(
       kube,
       API_SERVERS.map((each) => ({ kind: 'Deployment', namespace, name: each })),
     ),
-    credentials: typeof found === 'string' ? undefined : { tls: found.tls },
+    credentials: typeof location === 'string' ? undefined : { tls: location.tls },
   };
 }

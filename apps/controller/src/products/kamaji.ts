@@ -28,22 +28,24 @@ export async function planDataStoreRestore(
   isOwnEndpoint: (endpoint: string) => boolean,
   locate: LocateDataStore,
 ): Promise<ProductSteps | undefined> {
-  const served = new Map<string, Connection>();
+  const connectionByDataStore = new Map<string, Connection>();
   for (const dataStore of await listDataStores(kube)) {
-    const found = locate(dataStore);
+    const location = locate(dataStore);
     if (
-      typeof found !== 'string' &&
-      found.namespace === set.metadata.namespace &&
-      found.endpoints.some(isOwnEndpoint)
+      typeof location !== 'string' &&
+      location.namespace === set.metadata.namespace &&
+      location.endpoints.some(isOwnEndpoint)
     )
-      served.set(dataStore.metadata.name, found);
+      connectionByDataStore.set(dataStore.metadata.name, location);
   }
-  const [connection] = served.values();
+  const [connection] = connectionByDataStore.values();
   if (connection === undefined) return undefined;
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
-  const tenants = items.filter((tenant) => listTenantStores(tenant).some((name) => served.has(name)));
+  const tenants = items.filter((tenant) =>
+    listTenantStores(tenant).some((name) => connectionByDataStore.has(name)),
+  );
   return {
-    ...(await planStop(kube, tenants, [...served.keys()])),
+    ...(await planStop(kube, tenants, [...connectionByDataStore.keys()])),
     tenants,
     credentials: { tls: connection.tls },
   };
@@ -65,13 +67,14 @@ export async function planKamajiTenantRestore(
   const tenant = await kube.find<TenantControlPlane>(
     namespacedPath(API, 'tenantcontrolplanes', namespace, name),
   );
-  const own = new Map<string, readonly string[]>();
+  const localDataStores = new Map<string, readonly string[]>();
   for (const each of tenant === undefined ? [] : listTenantStores(tenant)) {
     const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(each)}`);
-    const found = dataStore && locate(dataStore);
-    if (typeof found === 'object' && found.namespace === runNamespace) own.set(each, found.endpoints);
+    const location = dataStore && locate(dataStore);
+    if (typeof location === 'object' && location.namespace === runNamespace)
+      localDataStores.set(each, location.endpoints);
   }
-  if (tenant === undefined || own.size === 0) {
+  if (tenant === undefined || localDataStores.size === 0) {
     throw notAllowedFailure(
       `There is no TenantControlPlane ${namespace}/${name} whose etcd DataStore has its Secrets in this namespace. Create the RestoreRun in the namespace of the DataStore's BackupTarget.`,
     );
@@ -80,7 +83,9 @@ export async function planKamajiTenantRestore(
     throw unsupportedFailure(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
-  const restored = [...own].flatMap(([each, endpoints]) => (endpoints.some(isTargetEndpoint) ? [each] : []));
+  const restored = [...localDataStores].flatMap(([each, endpoints]) =>
+    endpoints.some(isTargetEndpoint) ? [each] : [],
+  );
   if (restored.length === 0) {
     throw unsupportedFailure(
       "The BackupTarget has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.",
@@ -110,10 +115,10 @@ async function requireOwnPrefix(
 ): Promise<void> {
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
   const neighbour = items.find(
-    (other) =>
-      other.metadata.uid !== tenant.metadata.uid &&
-      listTenantStores(other).some((name) => restored.includes(name)) &&
-      formatPrefix(other).startsWith(formatPrefix(tenant)),
+    (otherTenant) =>
+      otherTenant.metadata.uid !== tenant.metadata.uid &&
+      listTenantStores(otherTenant).some((name) => restored.includes(name)) &&
+      formatPrefix(otherTenant).startsWith(formatPrefix(tenant)),
   )?.metadata;
   if (neighbour === undefined) return;
   throw unsupportedFailure(

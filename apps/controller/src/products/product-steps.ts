@@ -31,12 +31,12 @@ export function isOwnedBy(object: KubeObject, group: string): boolean {
 /** Reads the current replicas of those workloads that exist. */
 export async function findWorkloads(
   kube: KubeRequests,
-  wanted: readonly Omit<Scalable, 'replicas'>[],
+  requestedWorkloads: readonly Omit<Scalable, 'replicas'>[],
 ): Promise<Scalable[]> {
-  const found: Scalable[] = [];
-  for (const { kind, namespace, name } of wanted) {
+  const workloads: Scalable[] = [];
+  for (const { kind, namespace, name } of requestedWorkloads) {
     const workload = await kube.find<Workload>(objectPath(kind, namespace, name));
-    if (workload !== undefined) found.push({ kind, namespace, name, replicas: workload.spec.replicas });
+    if (workload !== undefined) workloads.push({ kind, namespace, name, replicas: workload.spec.replicas });
   }
-  return found;
+  return workloads;
 }

@@ -8,6 +8,6 @@ export function resourcePath(
   plural: 'backuptargets' | 'backupruns' | 'restoreruns',
   { namespace, name }: { readonly namespace?: string; readonly name?: string } = {},
 ): string {
-  const within = namespace === undefined ? '' : `/namespaces/${namespace}`;
-  return `/apis/${GROUP}/${VERSION}${within}/${plural}${name === undefined ? '' : `/${name}`}`;
+  const namespacePart = namespace === undefined ? '' : `/namespaces/${namespace}`;
+  return `/apis/${GROUP}/${VERSION}${namespacePart}/${plural}${name === undefined ? '' : `/${name}`}`;
 }

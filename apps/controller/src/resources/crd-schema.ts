@@ -12,10 +12,10 @@ export const integer = (description?: string): Schema => ({
   type: 'integer',
   format: 'int64',
 });
-export const object = (properties: Record<string, Schema>, more: object = {}): Schema => ({
+export const object = (properties: Record<string, Schema>, extraKeywords: object = {}): Schema => ({
   type: 'object',
   properties,
-  ...more,
+  ...extraKeywords,
 });
 
 export const CONDITIONS: Schema = {

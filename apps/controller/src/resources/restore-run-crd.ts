@@ -85,7 +85,7 @@ function restoreSpec(): Schema {
     },
     { required: ['name'] },
   );
-  const into = object(
+  const destinationSchema = object(
     {
       statefulSet: objectName('Replaces the volumes of this etcd StatefulSet.'),
       prefix: {
@@ -150,7 +150,7 @@ function restoreSpec(): Schema {
     default: 900,
   };
   return object(
-    { from, into, stepTimeoutSeconds },
+    { from, into: destinationSchema, stepTimeoutSeconds },
     { required: ['from', 'into'], ...rules(['self == oldSelf', 'is immutable: create a new RestoreRun']) },
   );
 }

@@ -1,9 +1,9 @@
 import { type Schema } from './target-schema.ts';
 
-/** Returns a copy of `schema` in which missing descriptions are filled in from `described`. */
-export function withDescriptions(schema: Schema, described: Schema | undefined): Schema {
+/** Returns a copy of `schema` in which missing descriptions are filled in from `describedSchema`. */
+export function withDescriptions(schema: Schema, describedSchema: Schema | undefined): Schema {
   const { properties } = schema;
-  const description = schema.description ?? described?.description;
+  const description = schema.description ?? describedSchema?.description;
   return {
     ...schema,
     ...(description === undefined ? {} : { description }),
@@ -13,7 +13,7 @@ export function withDescriptions(schema: Schema, described: Schema | undefined):
           properties: Object.fromEntries(
             Object.entries(properties).map(([key, property]) => [
               key,
-              withDescriptions(property, described?.properties?.[key.replace(/Seconds$/, '')]),
+              withDescriptions(property, describedSchema?.properties?.[key.replace(/Seconds$/, '')]),
             ]),
           ),
         }),
@@ -28,18 +28,19 @@ const OMITTED_KEYWORDS = ['$schema', 'propertyNames', 'examples', 'default'];
  * implicit there, and converts patterns to Go syntax.
  */
 export function toStructuralSchema(schema: Schema): Schema {
-  const made: Record<string, unknown> = {};
+  const structuralSchema: Record<string, unknown> = {};
   for (const [keyword, value] of Object.entries(schema)) {
     if (OMITTED_KEYWORDS.includes(keyword) || (keyword === 'additionalProperties' && value === false))
       continue;
     if (keyword === 'properties')
-      made[keyword] = Object.fromEntries(
+      structuralSchema[keyword] = Object.fromEntries(
         Object.entries(value as Record<string, Schema>).map(([key, each]) => [key, toStructuralSchema(each)]),
       );
     else if (keyword === 'items' || keyword === 'additionalProperties')
-      made[keyword] = toStructuralSchema(value as Schema);
-    else if (keyword === 'pattern') made[keyword] = String(value).replaceAll(/\\u00(?=[0-9a-f]{2})/g, '\\x');
-    else made[keyword] = value;
+      structuralSchema[keyword] = toStructuralSchema(value as Schema);
+    else if (keyword === 'pattern')
+      structuralSchema[keyword] = String(value).replaceAll(/\\u00(?=[0-9a-f]{2})/g, '\\x');
+    else structuralSchema[keyword] = value;
   }
-  return made;
+  return structuralSchema;
 }

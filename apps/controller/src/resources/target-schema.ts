@@ -80,24 +80,24 @@ export function toClusterDefinition(
 }
 
 function resolveSecretReferenceFields(
-  given: Readonly<Record<string, unknown>>,
+  fields: Readonly<Record<string, unknown>>,
   { properties = {} }: Schema,
   resolveReference: (entry: NamedEntry) => string | undefined,
 ): Record<string, unknown> {
-  const made: Record<string, unknown> = {};
+  const resolvedFields: Record<string, unknown> = {};
   for (const [key, property] of Object.entries(properties)) {
     const field = key.replace(FILE, '');
-    const value = given[field];
+    const value = fields[field];
     if (value === undefined || value === null) continue;
     if (FILE.test(key)) {
       const { secretName, key: entry = defaultSecretKey(field) } = value as Partial<SecretEntry>;
-      made[key] = resolveReference({ field, secretName: secretName ?? '', key: entry });
+      resolvedFields[key] = resolveReference({ field, secretName: secretName ?? '', key: entry });
     } else {
-      made[key] =
+      resolvedFields[key] =
         property.properties === undefined || typeof value !== 'object'
           ? value
           : resolveSecretReferenceFields(value as Record<string, unknown>, property, resolveReference);
     }
   }
-  return made;
+  return resolvedFields;
 }

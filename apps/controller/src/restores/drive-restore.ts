@@ -71,16 +71,16 @@ function findApprover({ metadata: { annotations = {} }, status }: RestoreRun): s
  *
  * @throws ControllerError; the caller calls it again later
  */
-export async function driveRestore(options: DriveOptions, known: RestoreRun): Promise<void> {
+export async function driveRestore(options: DriveOptions, knownRun: RestoreRun): Promise<void> {
   const { kube, signal } = options;
-  const path = resourcePath('restoreruns', known.metadata);
+  const path = resourcePath('restoreruns', knownRun.metadata);
   const reread = async (): Promise<RestoreRun | undefined> => {
     const run = await kube.find<RestoreRun>(path);
-    return run !== undefined && run.metadata.uid === known.metadata.uid && needsWork(run)
+    return run !== undefined && run.metadata.uid === knownRun.metadata.uid && needsWork(run)
       ? expandStatus(run)
       : undefined;
   };
-  const lock = new NamespaceLock(kube, known, options.identity);
+  const lock = new NamespaceLock(kube, knownRun, options.identity);
   let isPolicyChecked = false;
   /** Returns the status of a run that has to wait, or undefined if its plan may be executed. */
   const prepare = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
@@ -97,9 +97,9 @@ export async function driveRestore(options: DriveOptions, known: RestoreRun): Pr
         await setFinalizer(kube, run, false);
         return;
       }
-      const waiting = await prepare(run);
-      if (waiting !== undefined) {
-        await saveStatus(kube, run, waiting);
+      const waitingStatus = await prepare(run);
+      if (waitingStatus !== undefined) {
+        await saveStatus(kube, run, waitingStatus);
         return;
       }
       const { heldUntil } = lock;
@@ -169,16 +169,16 @@ async function startOrAdvanceRun(
 /** Plans again, because the plan may be days old. The run starts only if the plan is still the approved one. */
 async function acceptApproval(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
   const status = await publishPlan(options, run);
-  const by = findApprover({ ...run, status });
-  if (by === undefined || status.plan === run.status!.plan) return status;
+  const approver = findApprover({ ...run, status });
+  if (approver === undefined || status.plan === run.status!.plan) return status;
   const now = new Date();
-  const running = {
+  const runningStatus = {
     ...status,
     phase: 'Running',
     plan: { ...status.plan!, summary: removeApprovalCommand(status.plan!.summary) },
-    approval: { plan: status.plan!.id, by, at: now.toISOString() },
+    approval: { plan: status.plan!.id, by: approver, at: now.toISOString() },
   } as const;
-  return beginStep(running, listSteps(running)[0]!, now);
+  return beginStep(runningStatus, listSteps(runningStatus)[0]!, now);
 }
 
 /** If planning fails, the returned status keeps the earlier plan object. */

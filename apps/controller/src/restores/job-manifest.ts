@@ -146,24 +146,24 @@ export function buildJob(
  */
 function buildAffinity({ run, plan }: PlanContext, volume: JobDescription['volume']): object {
   const { nodeAffinity, podAntiAffinity } = plan.pod.affinity ?? {};
-  const own = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const requiredNodeAffinity = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   // A node must match one term of each list, and all requirements of a term.
   const nodeSelectorTerms = volume?.nodes?.flatMap((place) =>
-    (own?.nodeSelectorTerms ?? [{}]).map((term) => ({
+    (requiredNodeAffinity?.nodeSelectorTerms ?? [{}]).map((term) => ({
       matchExpressions: [...(place.matchExpressions ?? []), ...(term.matchExpressions ?? [])],
       matchFields: [...(place.matchFields ?? []), ...(term.matchFields ?? [])],
     })),
   );
   const labelSelector = { matchLabels: { [RUN_LABEL]: run.metadata.uid } };
-  const apart =
+  const antiAffinityTerms =
     volume === undefined ? [] : (podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []);
   return {
     nodeAffinity: {
       requiredDuringSchedulingIgnoredDuringExecution:
-        nodeSelectorTerms === undefined ? own : { nodeSelectorTerms },
+        nodeSelectorTerms === undefined ? requiredNodeAffinity : { nodeSelectorTerms },
     },
     podAntiAffinity: {
-      requiredDuringSchedulingIgnoredDuringExecution: apart.map(({ topologyKey }) => ({
+      requiredDuringSchedulingIgnoredDuringExecution: antiAffinityTerms.map(({ topologyKey }) => ({
         topologyKey,
         labelSelector,
       })),

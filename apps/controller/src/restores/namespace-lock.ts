@@ -23,8 +23,8 @@ export async function isDeniedByTermination(
 ): Promise<boolean> {
   if (isNamespaceTerminating(error)) return true;
   if (!hasKubeStatus(error, 403)) return false;
-  const found = await kube.get<KubeObject>(namespacePath(namespace)).catch(() => undefined);
-  return found?.metadata.deletionTimestamp !== undefined;
+  const namespaceObject = await kube.get<KubeObject>(namespacePath(namespace)).catch(() => undefined);
+  return namespaceObject?.metadata.deletionTimestamp !== undefined;
 }
 
 /**
@@ -76,7 +76,7 @@ export class NamespaceLock {
   /** Takes or renews the Lease. Returns false while another controller or another run has it. */
   async acquire(): Promise<boolean> {
     const path = objectPath('Lease', this.#namespace, NAME);
-    const lease = await this.#read();
+    const lease = await this.#readLease();
     const now = Date.now();
     const renewedAt = Date.parse(lease?.spec?.renewTime ?? '') || 0;
     const isOwn = lease?.spec?.holderIdentity === this.#holder;
@@ -106,14 +106,14 @@ export class NamespaceLock {
   async release(): Promise<void> {
     const path = objectPath('Lease', this.#namespace, NAME);
     this.#heldUntil = 0;
-    const lease = await this.#read();
+    const lease = await this.#readLease();
     if (lease?.spec?.holderIdentity === this.#holder)
       await this.#kube.removeIfPresent(path, {
         preconditions: { resourceVersion: lease.metadata.resourceVersion },
       });
   }
 
-  async #read(): Promise<Lease | undefined> {
+  async #readLease(): Promise<Lease | undefined> {
     try {
       return await this.#kube.find<Lease>(objectPath('Lease', this.#namespace, NAME));
     } catch (error) {

@@ -51,7 +51,7 @@ export class Placement {
   }
 
   /** Chooses the place for a member that has no reachable volume: the zone with the fewest members, and a node without one. */
-  relocate(others: readonly Location[]): Location {
+  relocate(otherLocations: readonly Location[]): Location {
     let candidates = this.#nodes;
     const matchExpressions: Requirement[] = [];
     const narrow = (requirement: Requirement): void => {
@@ -62,11 +62,11 @@ export class Placement {
       candidates = remaining;
       matchExpressions.push(requirement);
     };
-    const hosts = this.#listFixedDomains(others, HOSTNAME);
+    const hosts = this.#listFixedDomains(otherLocations, HOSTNAME);
     if (hosts.length > 0) narrow({ key: HOSTNAME, operator: 'NotIn', values: hosts });
     for (const key of new Set([...this.#rules.map((rule) => rule.key), ZONE])) {
-      const taken = this.#listFixedDomains(others, key);
-      const count = (domain: string): number => taken.filter((each) => each === domain).length;
+      const takenDomains = this.#listFixedDomains(otherLocations, key);
+      const count = (domain: string): number => takenDomains.filter((each) => each === domain).length;
       const [emptiest] = listDomains(candidates, key).sort((a, b) => count(a) - count(b));
       if (key !== HOSTNAME && emptiest !== undefined) narrow({ key, operator: 'In', values: [emptiest] });
     }
@@ -94,9 +94,9 @@ export class Placement {
   }
 
   /** Returns how the new volumes are less spread than those old ones that can still be reached. */
-  findLostSpread(old: readonly Location[], restored: readonly Location[]): string | undefined {
+  findLostSpread(oldLocations: readonly Location[], restored: readonly Location[]): string | undefined {
     for (const key of [ZONE, HOSTNAME]) {
-      const [before, after] = [old, restored].map((each) => this.#listFixedDomains(each, key)) as [
+      const [before, after] = [oldLocations, restored].map((each) => this.#listFixedDomains(each, key)) as [
         string[],
         string[],
       ];
@@ -151,17 +151,17 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
     .filter((each) => each.whenUnsatisfiable === 'DoNotSchedule' && selectsMembers(each))
     .map(({ topologyKey, maxSkew, minDomains = 1, nodeTaintsPolicy }): SpreadRule => {
       // By default, a zone still counts when all of its nodes are lost.
-      const counted = nodes.filter(
+      const countedNodes = nodes.filter(
         (node) => nodeTaintsPolicy !== 'Honor' || toleratesTaints(node, template.spec),
       );
-      const domains = listDomains(counted, topologyKey);
+      const domains = listDomains(countedNodes, topologyKey);
       return {
         key: topologyKey,
         name: 'topology spread constraint',
         allows(counts) {
-          const least =
+          const minCount =
             domains.length < minDomains ? 0 : Math.min(...domains.map((each) => counts.get(each) ?? 0));
-          return Math.max(...counts.values()) - least <= maxSkew;
+          return Math.max(...counts.values()) - minCount <= maxSkew;
         },
       };
     });

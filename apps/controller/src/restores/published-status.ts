@@ -19,7 +19,7 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
     ...rest
   } = status;
   const { destination, pod, users, changes: _changes, ...shownPlan } = plan ?? {};
-  const hidden = {
+  const hiddenState = {
     plan: { destination, pod, users },
     steps,
     volumes,
@@ -50,7 +50,7 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
       proof: safetyBackup.proof,
       pinnedUntil: safetyBackup.pinnedUntil,
     },
-    state: isRestoreActive({ status }) ? gzipSync(JSON.stringify(hidden)).toString('base64') : undefined,
+    state: isRestoreActive({ status }) ? gzipSync(JSON.stringify(hiddenState)).toString('base64') : undefined,
   };
   return JSON.parse(JSON.stringify(published)) as RestoreStatus;
 }
@@ -59,8 +59,8 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
 export function expandStatus(run: RestoreRun): RestoreRun {
   const { status } = run;
   if (status?.state === undefined) return run;
-  const hidden = JSON.parse(
+  const hiddenState = JSON.parse(
     gunzipSync(Buffer.from(status.state, 'base64')).toString(),
   ) as Required<RestoreStatus>;
-  return { ...run, status: { ...status, ...hidden, plan: { ...status.plan, ...hidden.plan } } };
+  return { ...run, status: { ...status, ...hiddenState, plan: { ...status.plan, ...hiddenState.plan } } };
 }

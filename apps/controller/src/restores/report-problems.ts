@@ -39,11 +39,11 @@ export function listRunProblems(
   const newestFirst = runs.toSorted((a, b) =>
     b.metadata.creationTimestamp!.localeCompare(a.metadata.creationTimestamp!),
   );
-  const found = newestFirst.flatMap((run) => {
+  const problems = newestFirst.flatMap((run) => {
     const problem = findStuck(run) ?? findFailure(run, runs);
     return problem === undefined ? [] : [{ run, problem }];
   });
-  return interleaveByNamespace(found, ({ run }) => run.metadata.namespace!)
+  return interleaveByNamespace(problems, ({ run }) => run.metadata.namespace!)
     .slice(0, MAX_ITEMS)
     .map(({ run: { metadata, spec }, problem }) => {
       const { namespace = '', name } = metadata;
@@ -102,11 +102,11 @@ function findFailure(
   ];
   // A refused run may have misspelled its destination.
   const isSuperseded = runs.some(
-    (other) =>
-      other.metadata.namespace === metadata.namespace &&
-      other.status?.phase === 'Complete' &&
-      other.status.finishedAt! > finishedAt &&
-      (approval === undefined || isDeepStrictEqual(identify(other.spec.into), identify(spec.into))),
+    (otherRun) =>
+      otherRun.metadata.namespace === metadata.namespace &&
+      otherRun.status?.phase === 'Complete' &&
+      otherRun.status.finishedAt! > finishedAt &&
+      (approval === undefined || isDeepStrictEqual(identify(otherRun.spec.into), identify(spec.into))),
   );
   if (isSuperseded) return undefined;
   const remedy = 'The problem closes when a later run completes, or when you delete this one.';

@@ -39,8 +39,8 @@ export function startRestoreReconciler(
   let paused: readonly string[] | undefined;
   const updatePauses = (): void => {
     // Backups must not wait for RestoreRuns that cannot be listed.
-    const known = runs.all() ?? (watchError === undefined ? undefined : []);
-    const clusters = known?.filter(isRestoreActive).map(expandStatus).flatMap(listPausedClusters);
+    const knownRuns = runs.all() ?? (watchError === undefined ? undefined : []);
+    const clusters = knownRuns?.filter(isRestoreActive).map(expandStatus).flatMap(listPausedClusters);
     if (isDeepStrictEqual(clusters, paused)) return;
     paused = clusters;
     onPauses();
@@ -66,11 +66,15 @@ export function startRestoreReconciler(
     for (const run of open.sort(byTurn)) {
       const { uid = '', namespace = '', name } = run.metadata;
       if (tasks.has(uid) || performance.now() - lastTry(attemptKey(run)) < RETRY_MS) continue;
-      const planning = open.filter((each) => tasks.has(each.metadata.uid!) && !isRestoreActive(each));
+      const runsBeingPlanned = open.filter((each) => tasks.has(each.metadata.uid!) && !isRestoreActive(each));
       const mustWait =
-        planning.length >= MAX_PLANNING || planning.some(({ metadata }) => metadata.namespace === namespace);
+        runsBeingPlanned.length >= MAX_PLANNING ||
+        runsBeingPlanned.some(({ metadata }) => metadata.namespace === namespace);
       if (!isRestoreActive(run) && mustWait) continue;
-      const ended = driveRestore({ ...environment, log, signal, identity: hostname(), pollMs: POLL_MS }, run)
+      const completion = driveRestore(
+        { ...environment, log, signal, identity: hostname(), pollMs: POLL_MS },
+        run,
+      )
         .catch((error: unknown) =>
           log.warn('A RestoreRun could not proceed and will be retried.', {
             restoreRun: `${namespace}/${name}`,
@@ -81,7 +85,7 @@ export function startRestoreReconciler(
           tasks.delete(uid);
           triedAt.set(attemptKey(run), performance.now()).set(namespace, performance.now());
         });
-      tasks.set(uid, ended);
+      tasks.set(uid, completion);
     }
     return runs.all() === undefined && watchError instanceof Error
       ? Promise.reject(watchError)
@@ -89,8 +93,8 @@ export function startRestoreReconciler(
   });
   const report = createProblemReporter(environment.api, environment.management);
   const reports = keepRunning({ name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS }, async () => {
-    const all = runs.all();
-    if (all !== undefined) await report(all);
+    const allRuns = runs.all();
+    if (allRuns !== undefined) await report(allRuns);
   });
   return {
     listPausedClusters: () => paused,

@@ -53,8 +53,8 @@ export async function advanceRestore(
       ? done('Skipped, because the namespace is being deleted.', record)
       : waiting(describeError(error));
   }
-  const recorded = { ...status, ...result.record };
-  if (result.isDone) return { status: finishStep(recorded, result, now()) };
+  const recordedStatus = { ...status, ...result.record };
+  if (result.isDone) return { status: finishStep(recordedStatus, result, now()) };
 
   const { stepTimeoutSeconds } = run.spec;
   if (now().getTime() - Date.parse(current.startedAt) > stepTimeoutSeconds * 1000) {
@@ -63,16 +63,16 @@ export async function advanceRestore(
     if (MAY_GIVE_UP[status.phase]?.includes(current.name as StepName) === true)
       return {
         status: finishStep(
-          { ...recorded, error: status.error ?? failure },
+          { ...recordedStatus, error: status.error ?? failure },
           { message: failure.message, hasFailed: true },
           now(),
         ),
       };
   }
-  if (failure !== undefined && canRollBack) return { status: beginRollback(recorded, failure, now()) };
+  if (failure !== undefined && canRollBack) return { status: beginRollback(recordedStatus, failure, now()) };
   return {
     status: {
-      ...recorded,
+      ...recordedStatus,
       message: result.message,
       steps: updateCurrentStep(status, { message: result.message }),
     },

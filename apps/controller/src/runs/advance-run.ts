@@ -40,8 +40,8 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
   const { job: id, asked = 0 } = status;
   if (id === undefined) {
-    const refused = await findLabelConflict(api, run, cluster);
-    if (refused !== undefined) return toFailedStatus(status, refused, now);
+    const labelConflict = await findLabelConflict(api, run, cluster);
+    if (labelConflict !== undefined) return toFailedStatus(status, labelConflict, now);
     const { labels, newCluster } = run.spec;
     const { job, joined } = await api.backUp(cluster, `${run.metadata.uid!}-${asked}`, labels, newCluster);
     return {
@@ -116,10 +116,10 @@ function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now:
     return toFailedStatus(status, error ?? cancelled, now);
   }
   const { snapshot, revision, proof } = result;
-  const stored = { ...status, snapshot, revision, proof };
+  const storedStatus = { ...status, snapshot, revision, proof };
   if (proof === 'mismatch')
     return toFailedStatus(
-      stored,
+      storedStatus,
       {
         code: 'backup.mismatch',
         message: 'The snapshot was stored, but verification found that the etcd members hold different data.',
@@ -127,7 +127,7 @@ function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now:
       },
       now,
     );
-  return { ...stored, phase: 'Complete', finishedAt: now.toISOString() };
+  return { ...storedStatus, phase: 'Complete', finishedAt: now.toISOString() };
 }
 
 /**
@@ -141,13 +141,13 @@ async function findLabelConflict(
 ): Promise<RunStatus['error'] | undefined> {
   if (Object.keys(labels).length === 0) return undefined;
   const { labels: fixed } = await api.cluster(cluster);
-  const wrong = Object.entries(labels).find(
+  const conflictingLabel = Object.entries(labels).find(
     ([key, value]) => key.startsWith(`${GROUP}/`) || (Object.hasOwn(fixed, key) && fixed[key] !== value),
   );
-  if (wrong === undefined) return undefined;
+  if (conflictingLabel === undefined) return undefined;
   return {
     code: 'run.label-taken',
-    message: `The label ${wrong[0]} is reserved or already set on the cluster. A BackupRun cannot override it.`,
+    message: `The label ${conflictingLabel[0]} is reserved or already set on the cluster. A BackupRun cannot override it.`,
     advice: 'Create a new BackupRun without this label.',
   };
 }
@@ -181,8 +181,8 @@ export async function advanceDrillRun(
     return { ...status, waitsFor: 'Waiting for a drill-worker to finish the test restore.' };
   }
   const { snapshot, passed, recoverySeconds, error } = drill;
-  const ended = { ...status, snapshot, ...(recoverySeconds === undefined ? {} : { recoverySeconds }) };
-  if (passed) return { ...ended, phase: 'Complete', finishedAt: now.toISOString() };
+  const finalStatus = { ...status, snapshot, ...(recoverySeconds === undefined ? {} : { recoverySeconds }) };
+  if (passed) return { ...finalStatus, phase: 'Complete', finishedAt: now.toISOString() };
   const unknown = { code: 'drill.failed', message: 'The test restore of the backup failed.' };
-  return toFailedStatus(ended, error ?? unknown, now);
+  return toFailedStatus(finalStatus, error ?? unknown, now);
 }

@@ -126,20 +126,20 @@ export class RunReconciler {
     const cluster = formatClusterName(management.name, { namespace, name: run.spec.target });
     if (status.job === undefined && run.spec.type !== 'Drill' && this.#isRestoring(cluster))
       return { ...status, waitsFor: 'A RestoreRun has paused the backups.' };
-    const asked = { api: this.#api, run, cluster, now };
+    const runContext = { api: this.#api, run, cluster, now };
     const acceptedSnapshot = status.phase === 'Pending' ? run.spec.acceptRetention : undefined;
     try {
       if (acceptedSnapshot !== undefined) {
         const rule = findMatchingRule(this.#rules, { management: management.name, namespace: namespace! });
         if (rule?.allowAcceptRetention !== true) return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
-        if (!(await acceptRetention(asked, acceptedSnapshot, this.#acceptanceRequestedAt)))
+        if (!(await acceptRetention(runContext, acceptedSnapshot, this.#acceptanceRequestedAt)))
           return { ...status, waitsFor: 'Waiting for the maintenance worker to accept the snapshots.' };
       }
       if (run.spec.acknowledge === true && status.phase === 'Pending')
         await acknowledgeDeletions(this.#api, cluster);
       return run.spec.type === 'Drill'
-        ? await advanceDrillRun(asked, this.#drillRequestedAt)
-        : await advanceBackupRun(asked);
+        ? await advanceDrillRun(runContext, this.#drillRequestedAt)
+        : await advanceBackupRun(runContext);
     } catch (error) {
       if (isFinalApiError(error))
         return toFailedStatus(
@@ -160,13 +160,13 @@ export class RunReconciler {
 
   #retain(open: readonly BackupRun[]): void {
     const keys = new Set(open.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]));
-    for (const known of [
+    for (const trackedMap of [
       this.#reconciledAt,
       this.#drillRequestedAt,
       this.#acceptanceRequestedAt,
       this.#namespaceServedAt,
     ])
-      for (const key of known.keys()) if (!keys.has(key)) known.delete(key);
+      for (const key of trackedMap.keys()) if (!keys.has(key)) trackedMap.delete(key);
   }
 }
 
@@ -178,11 +178,13 @@ function findTarget({ targets }: ManagementCluster, { spec, metadata }: BackupRu
 
 function findReasonToWait({ spec }: BackupRun, target: BackupTarget | undefined): string | undefined {
   if (target === undefined) return `The BackupTarget ${spec.target} does not exist in this namespace.`;
-  const ready = target.status?.conditions?.find(({ type }) => type === 'Ready');
-  if (ready?.observedGeneration !== target.metadata.generation)
+  const readyCondition = target.status?.conditions?.find(({ type }) => type === 'Ready');
+  if (readyCondition?.observedGeneration !== target.metadata.generation)
     return 'The BackupTarget has not been reconciled yet.';
   if (target.spec.suspend === true) return 'The BackupTarget is suspended.';
-  return ready?.status === 'True' ? undefined : `The BackupTarget is not ready: ${ready?.message ?? ''}`;
+  return readyCondition?.status === 'True'
+    ? undefined
+    : `The BackupTarget is not ready: ${readyCondition?.message ?? ''}`;
 }
 
 function buildRunConditions({ phase, error }: Omit<RunStatus, 'conditions'>, waitsFor = ''): NewCondition[] {

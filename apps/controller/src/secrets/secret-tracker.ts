@@ -84,9 +84,9 @@ export class SecretTracker {
   /** Reads all Secrets of the target. @throws TargetProblem; ControllerError */
   async read(target: BackupTarget): Promise<Required<SecretsState>> {
     const credentials = await this.#rememberFailure(target, readCredentials(this.#kube, target));
-    const attached = await this.#rememberFailure(target, readAttachedSecrets(this.#kube, target));
-    const { missing } = attached;
-    const [credentialsDigest, attachmentsDigest] = [this.#digest(credentials), this.#digest(attached)];
+    const attachedSecrets = await this.#rememberFailure(target, readAttachedSecrets(this.#kube, target));
+    const { missing } = attachedSecrets;
+    const [credentialsDigest, attachmentsDigest] = [this.#digest(credentials), this.#digest(attachedSecrets)];
     const now = performance.now();
     this.#tracked.set(target.metadata.uid!, {
       generation: target.metadata.generation,
@@ -94,7 +94,11 @@ export class SecretTracker {
       attachmentsDueAt: now + (missing.length > 0 ? MISSING_OPTIONAL_INTERVAL_MS : ATTACHMENTS_INTERVAL_MS),
       result: { credentialsDigest, attachmentsDigest, missing },
     });
-    return { tag: credentialsDigest + attachmentsDigest, missing, content: { credentials, attached } };
+    return {
+      tag: credentialsDigest + attachmentsDigest,
+      missing,
+      content: { credentials, attached: attachedSecrets },
+    };
   }
 
   /** Forgets all targets except those with these uids. */
@@ -102,9 +106,9 @@ export class SecretTracker {
     for (const uid of this.#tracked.keys()) if (!uids.has(uid)) this.#tracked.delete(uid);
   }
 
-  async #rememberFailure<Result>({ metadata }: BackupTarget, reading: Promise<Result>): Promise<Result> {
+  async #rememberFailure<Result>({ metadata }: BackupTarget, pendingRead: Promise<Result>): Promise<Result> {
     try {
-      return await reading;
+      return await pendingRead;
     } catch (error) {
       const dueAt = performance.now() + FAILED_INTERVAL_MS;
       this.#tracked.set(metadata.uid!, {

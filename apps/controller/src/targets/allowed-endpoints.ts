@@ -22,12 +22,12 @@ export function listAllowedEndpoints(
 /** @throws TargetProblem `NotAllowed`, `Invalid` */
 export function requireAllowedEndpoints(endpoints: readonly string[], patterns: readonly string[]): void {
   const filter = new EndpointFilter(patterns);
-  const refused = endpoints.find((endpoint) => !filter.allows(parseTargetEndpoint(endpoint)));
-  if (refused === undefined) return;
+  const refusedEndpoint = endpoints.find((endpoint) => !filter.allows(parseTargetEndpoint(endpoint)));
+  if (refusedEndpoint === undefined) return;
   const allowed = patterns.length === 0 ? 'no address' : `only ${patterns.join(', ')}`;
   throw new TargetProblem(
     'NotAllowed',
-    `The endpoint ${refused} is not allowed: this namespace may use ${allowed}. An administrator can extend allowedEndpoints in controller.rules.`,
+    `The endpoint ${refusedEndpoint} is not allowed: this namespace may use ${allowed}. An administrator can extend allowedEndpoints in controller.rules.`,
   );
 }
 

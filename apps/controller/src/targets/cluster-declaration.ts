@@ -72,9 +72,9 @@ export function parseClusterName(
  * Checks a BackupTarget against the rule of its namespace, and converts it to a cluster definition.
  * @throws TargetProblem if the rule does not allow the spec, or the spec is invalid
  */
-export function buildDeclaration(config: DeclareConfig, found: FoundTarget): Declaration {
+export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget): Declaration {
   const { rules } = config;
-  const { management, managementId, target, namespaceUid, isRestoring = false } = found;
+  const { management, managementId, target, namespaceUid, isRestoring = false } = foundTarget;
   const { spec, metadata } = target;
   const place = { management, namespace: metadata.namespace! };
   const rule = findRule(rules, place);
@@ -128,13 +128,13 @@ function toSuspendedDefinition({
  * A BackupTarget may only choose a retention policy that its rule lists, or the store's default. A tenant
  * therefore cannot cause the deletion of snapshots that all of those policies keep.
  */
-function retentionLabel(wanted: string | undefined, allowed: readonly string[]): Record<string, string> {
-  if (wanted === undefined) return {};
-  if (allowed.includes(wanted)) return { [RETENTION]: wanted };
+function retentionLabel(policyName: string | undefined, allowed: readonly string[]): Record<string, string> {
+  if (policyName === undefined) return {};
+  if (allowed.includes(policyName)) return { [RETENTION]: policyName };
   const choices = allowed.length === 0 ? 'none' : allowed.join(', ');
   throw new TargetProblem(
     'NotAllowed',
-    `The retention policy ${wanted} is not allowed in this namespace. Allowed policies: ${choices}.`,
+    `The retention policy ${policyName} is not allowed in this namespace. Allowed policies: ${choices}.`,
   );
 }
 
@@ -143,10 +143,10 @@ function retentionLabel(wanted: string | undefined, allowed: readonly string[]):
  * reserved ones.
  */
 function mergeLabels(
-  own: Readonly<Record<string, string>> = {},
+  ownLabels: Readonly<Record<string, string>> = {},
   fixed: Readonly<Record<string, string>>,
 ): Record<string, string> {
-  for (const [key, value] of Object.entries(own)) {
+  for (const [key, value] of Object.entries(ownLabels)) {
     if (key.startsWith(`${GROUP}/`))
       throw new TargetProblem(
         'NotAllowed',
@@ -158,5 +158,5 @@ function mergeLabels(
         `The label ${key} cannot be ${value}: controller.rules sets it to ${fixed[key]!} for this namespace.`,
       );
   }
-  return { ...own, ...fixed };
+  return { ...ownLabels, ...fixed };
 }

@@ -24,8 +24,8 @@ export function findMatchingRule(
 
 /** Like {@link findMatchingRule}. @throws TargetProblem `NotAllowed` if no rule matches */
 export function findRule(rules: readonly Rule[], location: ResourceLocation): Rule {
-  const found = findMatchingRule(rules, location);
-  if (found !== undefined) return found;
+  const matchingRule = findMatchingRule(rules, location);
+  if (matchingRule !== undefined) return matchingRule;
   throw new TargetProblem(
     'NotAllowed',
     `No rule allows BackupTargets in the namespace ${location.namespace}. An administrator can add one to controller.rules.`,

@@ -33,8 +33,8 @@ export class Probes {
   readonly #budget: NamespaceBudget;
   readonly #onChange: () => void;
   readonly #results = new Map<string, Result>();
-  readonly #waiting = new Map<string, Request>();
-  readonly #running = new Map<string, Request>();
+  readonly #waitingRequests = new Map<string, Request>();
+  readonly #runningRequests = new Map<string, Request>();
 
   /** @param onChange called when the outcome of a probe differs from the previous one */
   constructor(api: Pick<KlosetApi, 'probe'>, budget: NamespaceBudget, onChange: () => void) {
@@ -51,16 +51,18 @@ export class Probes {
   /** Queues a probe if one is due. */
   refresh({ name, version }: Probed, namespace: string): void {
     const isDue = (this.#find({ name, version })?.dueAt ?? 0) <= performance.now();
-    const isQueued = [this.#waiting, this.#running].some((each) => each.get(name)?.version === version);
+    const isQueued = [this.#waitingRequests, this.#runningRequests].some(
+      (each) => each.get(name)?.version === version,
+    );
     if (!isDue || isQueued || !this.#budget.take(namespace)) return;
-    this.#waiting.set(name, { name, version, namespace });
+    this.#waitingRequests.set(name, { name, version, namespace });
     this.#startNext();
   }
 
   /** Forgets all clusters except these. */
   retain(clusters: ReadonlySet<string>): void {
-    for (const known of [this.#results, this.#waiting])
-      for (const cluster of known.keys()) if (!clusters.has(cluster)) known.delete(cluster);
+    for (const trackedMap of [this.#results, this.#waitingRequests])
+      for (const cluster of trackedMap.keys()) if (!clusters.has(cluster)) trackedMap.delete(cluster);
   }
 
   #find({ name, version }: Probed): Result | undefined {
@@ -69,14 +71,14 @@ export class Probes {
   }
 
   #startNext(): void {
-    for (const [name, request] of this.#waiting) {
-      if (this.#running.size >= CONCURRENCY) return;
-      const ofNamespace = [...this.#running.values()].filter(
+    for (const [name, request] of this.#waitingRequests) {
+      if (this.#runningRequests.size >= CONCURRENCY) return;
+      const ofNamespace = [...this.#runningRequests.values()].filter(
         ({ namespace }) => namespace === request.namespace,
       );
-      if (this.#running.has(name) || ofNamespace.length >= CONCURRENCY_PER_NAMESPACE) continue;
-      this.#waiting.delete(name);
-      this.#running.set(name, request);
+      if (this.#runningRequests.has(name) || ofNamespace.length >= CONCURRENCY_PER_NAMESPACE) continue;
+      this.#waitingRequests.delete(name);
+      this.#runningRequests.set(name, request);
       void this.#run(request);
     }
   }
@@ -89,7 +91,7 @@ export class Probes {
       const message = error instanceof Error ? error.message : String(error);
       probe = { reachable: false, members: [], errors: [], error: { code: 'api.failed', message } };
     }
-    this.#running.delete(name);
+    this.#runningRequests.delete(name);
     const before = this.#find({ name, version });
     const failures = canBackUp(probe) ? 0 : (before?.failures ?? 0) + 1;
     const pause =

@@ -56,18 +56,18 @@ export class Registrar {
     };
     const isCharged = secrets.needsFullRead(target);
     if (isCharged && !budget.take(namespace)) return undefined;
-    const known = await secrets.check(target).catch(asKubernetesProblem);
+    const secretsState = await secrets.check(target).catch(asKubernetesProblem);
     const last = this.#attempts.get(uid);
     const age = performance.now() - (last?.at ?? -Infinity);
-    const isCurrent = (found: ClusterView, { tag }: SecretsState): boolean =>
-      found.credentialsTag === tag &&
-      matchesRegisteredDefinition(found, declaration.definition) &&
-      !(age > RESEND_MS && this.#isUnreadable(found));
-    if (view !== undefined && isCurrent(view, known)) return { view, missing: known.missing };
+    const isCurrent = (clusterView: ClusterView, { tag }: SecretsState): boolean =>
+      clusterView.credentialsTag === tag &&
+      matchesRegisteredDefinition(clusterView, declaration.definition) &&
+      !(age > RESEND_MS && this.#isUnreadable(clusterView));
+    if (view !== undefined && isCurrent(view, secretsState)) return { view, missing: secretsState.missing };
     if (
       last?.refusal !== undefined &&
       last.generation === generation &&
-      last.tag === known.tag &&
+      last.tag === secretsState.tag &&
       age < REFUSAL_MS
     )
       throw classifyError(last.refusal, 'ApiFailed');
@@ -76,9 +76,9 @@ export class Registrar {
     // Send only freshly read Secrets. Older content could overwrite newer content that another replica has
     // registered.
     const state =
-      known.content === undefined
+      secretsState.content === undefined
         ? await secrets.read(target).catch(asKubernetesProblem)
-        : { ...known, content: known.content };
+        : { ...secretsState, content: secretsState.content };
     const attempt = { generation, tag: state.tag, at: performance.now() };
     this.#attempts.set(uid, attempt);
     try {
@@ -132,8 +132,8 @@ export class Registrar {
   async #adopt(cluster: string, error: unknown): Promise<ClusterView> {
     if (!(error instanceof ApiProblem) || !['cluster.exists', 'cluster.conflict'].includes(error.code ?? ''))
       throw error;
-    const found = await this.#dependencies.api.cluster(cluster).catch(() => undefined);
-    if (found === undefined || !hasLabels(found.labels, DECLARED)) throw error;
-    return found;
+    const clusterView = await this.#dependencies.api.cluster(cluster).catch(() => undefined);
+    if (clusterView === undefined || !hasLabels(clusterView.labels, DECLARED)) throw error;
+    return clusterView;
   }
 }

@@ -121,8 +121,8 @@ export class TargetReconciler {
     const deferred = new Set(ordered.map(({ metadata }) => metadata.uid!));
     await forEachConcurrently(ordered, CONCURRENCY, async (target) => {
       const status = await this.#reconcile(target, round);
-      const ready = (status ?? target.status)?.conditions?.find(({ type }) => type === 'Ready');
-      counts[ready?.status === 'True' ? 'ready' : 'not-ready'] += 1;
+      const readyCondition = (status ?? target.status)?.conditions?.find(({ type }) => type === 'Ready');
+      counts[readyCondition?.status === 'True' ? 'ready' : 'not-ready'] += 1;
       if (status === undefined) return;
       deferred.delete(target.metadata.uid!);
       await this.#writeStatus(target, status).catch((error: unknown) => round.failures.push(error));
@@ -238,10 +238,11 @@ export class TargetReconciler {
     { metadata }: BackupTarget,
     view: ClusterView | undefined,
   ): Promise<string | undefined> {
-    const known = view?.labels[TARGET_UID] === metadata.uid ? view?.labels[NAMESPACE_UID] : undefined;
+    const knownNamespaceUid =
+      view?.labels[TARGET_UID] === metadata.uid ? view?.labels[NAMESPACE_UID] : undefined;
     try {
       return (
-        known ??
+        knownNamespaceUid ??
         (await this.#options.management.kube.find<KubeObject>(namespacePath(metadata.namespace!)))?.metadata
           .uid
       );

@@ -20,22 +20,22 @@ export interface Findings {
 /** Builds the status of a BackupTarget. */
 export function buildTargetStatus(target: BackupTarget, findings: Findings, now = new Date()): TargetStatus {
   const { cluster, view, firstBackup } = findings;
-  const ready = buildReadyCondition(target, findings);
+  const readyCondition = buildReadyCondition(target, findings);
   const conditions = withTransitionTimes(
     target,
     target.status?.conditions,
-    [ready, buildProtectedCondition(target, view), ...buildProgressConditions(ready)],
+    [readyCondition, buildProtectedCondition(target, view), ...buildProgressConditions(readyCondition)],
     now,
   );
-  const common = {
+  const sharedFields = {
     observedGeneration: target.metadata.generation,
     cluster,
     ...(firstBackup && { firstBackup }),
   };
-  if (view === undefined) return { ...common, conditions };
+  if (view === undefined) return { ...sharedFields, conditions };
   const { newest, newestProven, objective, nextRun, drill, followed } = view.status;
   return {
-    ...common,
+    ...sharedFields,
     objective,
     ...(newest === undefined ? {} : { newest: toSnapshotStatus(newest) }),
     ...(newestProven === undefined ? {} : { newestProven: toSnapshotStatus(newestProven) }),
@@ -79,9 +79,14 @@ export function unknownStatus(target: BackupTarget, message: string, now = new D
  */
 const STALLED_REASONS: readonly string[] = ['NotAllowed', 'Invalid', 'NameTaken', 'NoRoom'];
 
-function buildProgressConditions(ready: NewCondition): NewCondition[] {
-  if (ready.status === 'True') return [];
-  return [progressCondition(STALLED_REASONS.includes(ready.reason) ? 'Stalled' : 'Reconciling', ready)];
+function buildProgressConditions(readyCondition: NewCondition): NewCondition[] {
+  if (readyCondition.status === 'True') return [];
+  return [
+    progressCondition(
+      STALLED_REASONS.includes(readyCondition.reason) ? 'Stalled' : 'Reconciling',
+      readyCondition,
+    ),
+  ];
 }
 
 type LastSnapshot = NonNullable<ClusterView['status']['newest']>;

@@ -48,17 +48,17 @@ export async function buildConfiguration(
   env: NodeJS.ProcessEnv,
 ): Promise<Configured> {
   const file = loadConfiguration(options.config, env);
-  const given = storeFromOptions(options);
-  if (given !== undefined && GIVEN_STORE in file.stores) {
+  const optionStore = storeFromOptions(options);
+  if (optionStore !== undefined && GIVEN_STORE in file.stores) {
     throw usageError(
       `The store from --store is named "${GIVEN_STORE}", but the configuration already has a store of that name.`,
     );
   }
-  const hasStore = given !== undefined || Object.keys(file.stores).length > 0;
+  const hasStore = optionStore !== undefined || Object.keys(file.stores).length > 0;
   const ownStore = hasStore ? undefined : await openOrCreateDefaultStore(state);
   const firstKey = file.api.keys.length > 0 ? undefined : await readOrCreateAdminKey(state);
   const config = mergeOptions(file, options, {
-    ...(given === undefined ? {} : { [GIVEN_STORE]: given }),
+    ...(optionStore === undefined ? {} : { [GIVEN_STORE]: optionStore }),
     ...(ownStore === undefined
       ? {}
       : {
@@ -101,23 +101,27 @@ function mergeOptions(file: Configuration, options: Options, added: StoresInput)
   if (cluster !== undefined && cluster.name in file.clusters) {
     throw usageError(`The configuration has a cluster ${JSON.stringify(cluster.name)} already.`);
   }
-  const more = configurationFrom({
+  const extraConfiguration = configurationFrom({
     stores,
     clusters: cluster === undefined ? {} : { [cluster.name]: cluster.cluster },
   });
   return {
     ...file,
     // The file's stores are complete. Here only their URLs were repeated for validation.
-    stores: { ...more.stores, ...file.stores },
-    clusters: { ...file.clusters, ...more.clusters },
+    stores: { ...extraConfiguration.stores, ...file.stores },
+    clusters: { ...file.clusters, ...extraConfiguration.clusters },
     api: { ...file.api, listen: parseListen(options) ?? file.api.listen },
   };
 }
 
 /** The store for `--cluster`: the added store, or else the only configured one. */
-function chooseClusterStore(options: Options, added: readonly string[], all: readonly string[]): string {
-  const [store, ...others] = added.length > 0 ? added : all;
-  if (others.length > 0 && options.cluster !== undefined) {
+function chooseClusterStore(
+  options: Options,
+  added: readonly string[],
+  allStores: readonly string[],
+): string {
+  const [store, ...otherStores] = added.length > 0 ? added : allStores;
+  if (otherStores.length > 0 && options.cluster !== undefined) {
     throw usageError(
       '--cluster is ambiguous, because there are several stores.',
       'Put the cluster into the configuration file.',
@@ -177,9 +181,9 @@ function clusterFromOptions(
 ): { readonly name: string; readonly cluster: ClusterInput } | undefined {
   const { cluster: name, endpoints, user, schedule } = options;
   const passwordFile = options['password-file'];
-  const some = CLUSTER_OPTIONS.find((option) => options[option] !== undefined);
-  if (name === undefined && some === undefined) return undefined;
-  if (name === undefined) throw usageError(`--${some!} needs --cluster.`);
+  const givenClusterOption = CLUSTER_OPTIONS.find((option) => options[option] !== undefined);
+  if (name === undefined && givenClusterOption === undefined) return undefined;
+  if (name === undefined) throw usageError(`--${givenClusterOption!} needs --cluster.`);
   if (endpoints === undefined) throw usageError('--cluster is given without --endpoints.');
   if ((user === undefined) !== (passwordFile === undefined)) {
     throw usageError('--user and --password-file must be given together.');

@@ -42,32 +42,32 @@ const READER = 'reader-key';
  * @throws EmbeddedError `start.folder`, `start.no-etcd`
  */
 export async function startDemo(state: StateFolder, note: (sentence: string) => void): Promise<Demo> {
-  let saved = await readDemoState(state);
-  const isNew = saved?.isFilled !== true;
-  if (isNew) saved = await resetFolder(state);
-  const { ports } = saved!;
-  const running: DemoEtcd[] = [];
+  let demoState = await readDemoState(state);
+  const isNew = demoState?.isFilled !== true;
+  if (isNew) demoState = await resetFolder(state);
+  const { ports } = demoState!;
+  const runningEtcds: DemoEtcd[] = [];
   let sizes: readonly DailySizes[] = [];
   const stop = async (): Promise<void> => {
-    await Promise.all(running.map((etcd) => etcd.stop()));
+    await Promise.all(runningEtcds.map((etcd) => etcd.stop()));
   };
   try {
     const started = Object.entries(CLUSTERS).map(async ([name, { stopped }]) => {
       const etcd =
         isNew || stopped !== true ? await startDemoEtcd(state.file(`etcd/${name}`), ports[name]!) : undefined;
-      if (etcd !== undefined) running.push(etcd);
+      if (etcd !== undefined) runningEtcds.push(etcd);
       return { etcd, stopped };
     });
     await Promise.allSettled(started);
-    const all = await Promise.all(started);
+    const allClusters = await Promise.all(started);
     if (isNew) {
       note(
-        `Creating several weeks of backups for ${all.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
+        `Creating several weeks of backups for ${allClusters.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
       );
       const ownStore = await createStores(state, ports);
       const { stores } = loadConfiguration(state.file(CONFIG), {});
       sizes = await fillHistory({ stores }, ownStore, (name) => listEndpoints(ports[name]!)[0]!, note);
-      for (const { etcd, stopped } of all) if (stopped === true) await etcd?.stop();
+      for (const { etcd, stopped } of allClusters) if (stopped === true) await etcd?.stop();
       await writeDemoState(state, { ports, isFilled: true });
     }
   } catch (error) {
@@ -98,10 +98,10 @@ async function resetFolder(state: StateFolder): Promise<DemoState> {
   }
   for (const name of names) if (name !== STATE_FILE) await rm(state.file(name), { recursive: true });
   const ports: Record<string, Ports[]> = {};
-  const taken = new Set<number>();
+  const takenPorts = new Set<number>();
   const reservePort = async (): Promise<number> => {
-    const port = await findFreePort(taken);
-    taken.add(port);
+    const port = await findFreePort(takenPorts);
+    takenPorts.add(port);
     return port;
   };
   for (const [name, { members = 1 }] of Object.entries(CLUSTERS)) {
@@ -109,9 +109,9 @@ async function resetFolder(state: StateFolder): Promise<DemoState> {
     for (let member = 0; member < members; member++)
       ports[name].push({ client: await reservePort(), peer: await reservePort() });
   }
-  const saved = { ports, isFilled: false };
-  await writeDemoState(state, saved);
-  return saved;
+  const demoState = { ports, isFilled: false };
+  await writeDemoState(state, demoState);
+  return demoState;
 }
 
 async function readDemoState(state: StateFolder): Promise<DemoState | undefined> {
@@ -123,8 +123,8 @@ async function readDemoState(state: StateFolder): Promise<DemoState | undefined>
   }
 }
 
-async function writeDemoState(state: StateFolder, saved: DemoState): Promise<void> {
-  await writeFile(state.file(STATE_FILE), JSON.stringify(saved));
+async function writeDemoState(state: StateFolder, demoState: DemoState): Promise<void> {
+  await writeFile(state.file(STATE_FILE), JSON.stringify(demoState));
 }
 
 /**

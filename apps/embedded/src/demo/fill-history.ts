@@ -27,8 +27,8 @@ const CONCURRENCY = 3;
 type Clock = () => Date;
 
 function createClockStartingAt(start: number): Clock {
-  const begun = performance.now();
-  return () => new Date(start + performance.now() - begun);
+  const startedAt = performance.now();
+  return () => new Date(start + performance.now() - startedAt);
 }
 
 /**
@@ -123,14 +123,14 @@ async function measureDailySizes(storage: Storage, backups: readonly Backup[]): 
   const objects: ObjectInfo[] = [];
   for await (const object of storage.list('')) objects.push(object);
   return [...new Set(backups.map(({ time }) => time.slice(0, 10)))].map((day) => {
-    const taken = backups.filter(({ time }) => time.slice(0, 10) <= day);
-    const stored = objects.filter(({ modified }) => modified.toISOString().slice(0, 10) <= day);
+    const backupsSoFar = backups.filter(({ time }) => time.slice(0, 10) <= day);
+    const objectsSoFar = objects.filter(({ modified }) => modified.toISOString().slice(0, 10) <= day);
     return {
       day,
-      snapshots: taken.length,
-      objects: stored.length,
-      streamed: taken.reduce((sum, { bytes }) => sum + bytes.stream, 0),
-      kept: stored.reduce((sum, { size }) => sum + size, 0),
+      snapshots: backupsSoFar.length,
+      objects: objectsSoFar.length,
+      streamed: backupsSoFar.reduce((sum, { bytes }) => sum + bytes.stream, 0),
+      kept: objectsSoFar.reduce((sum, { size }) => sum + size, 0),
     };
   });
 }

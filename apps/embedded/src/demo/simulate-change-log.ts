@@ -42,11 +42,11 @@ export async function simulateChangeLog({
     const position = { etcdCluster: base.etcd.clusterId!, revision: base.revision };
     let segment = new PendingSegment(position, Promise.resolve(base.etcd.timeline), findEndCheckpoint(base));
     const from = BigInt(base.revision + 1);
-    for await (const watched of convertWatchEventsToRows(client.watch({ from }), from)) {
-      if (watched.rows.length === 0) continue;
-      const revision = Number(watched.revision);
+    for await (const watchedRevision of convertWatchEventsToRows(client.watch({ from }), from)) {
+      if (watchedRevision.rows.length === 0) continue;
+      const revision = Number(watchedRevision.revision);
       const minute = revisions.findIndex((last) => last >= revision);
-      segment.add(watched, { atMs: times[minute]!, isLate: false });
+      segment.add(watchedRevision, { atMs: times[minute]!, isLate: false });
       const isLast = revision === revisions.at(-1);
       if (!isLast && (revision !== revisions[minute] || (minute + 1) % SEGMENT_MINUTES !== 0)) continue;
       await putSegment(

@@ -37,13 +37,14 @@ export class SimulatedKubernetes {
   constructor(seed: string, apps: Readonly<Record<string, readonly string[]>>, now: Date) {
     this.#seed = seed;
     this.#now = now;
-    for (const name of NODES) this.#put(`minions/${name}`, 'v1', 'Node', { name }, { status: NODE_STATUS });
+    for (const name of NODES)
+      this.#putObject(`minions/${name}`, 'v1', 'Node', { name }, { status: NODE_STATUS });
     for (const namespace of ['default', 'kube-system', ...Object.keys(apps)]) {
       const status = { phase: 'Active' };
-      this.#put(`namespaces/${namespace}`, 'v1', 'Namespace', { name: namespace }, { status });
+      this.#putObject(`namespaces/${namespace}`, 'v1', 'Namespace', { name: namespace }, { status });
     }
-    const all = { 'kube-system': ['coredns', 'metrics-server'], ...apps };
-    for (const [namespace, names] of Object.entries(all))
+    const appsByNamespace = { 'kube-system': ['coredns', 'metrics-server'], ...apps };
+    for (const [namespace, names] of Object.entries(appsByNamespace))
       for (const name of names) this.#install(namespace, name);
   }
 
@@ -60,13 +61,19 @@ export class SimulatedKubernetes {
     for (const name of NODES) {
       const spec = { holderIdentity: name, leaseDurationSeconds: 40, renewTime: now.toISOString() };
       const metadata = { name, namespace: 'kube-node-lease' };
-      this.#put(`leases/kube-node-lease/${name}`, 'coordination.k8s.io/v1', 'Lease', metadata, { spec });
+      this.#putObject(`leases/kube-node-lease/${name}`, 'coordination.k8s.io/v1', 'Lease', metadata, {
+        spec,
+      });
     }
     const isExpired = ({ until }: { readonly until: number }): boolean => until <= +now;
     for (const { key } of this.#events.filter(isExpired)) this.#delete(key);
     this.#events = this.#events.filter((event) => !isExpired(event));
     const apps = [...this.#apps.values()];
-    for (let left = rollouts; left >= 1 || (left > 0 && this.#random() < left); left--) {
+    for (
+      let rolloutsLeft = rollouts;
+      rolloutsLeft >= 1 || (rolloutsLeft > 0 && this.#random() < rolloutsLeft);
+      rolloutsLeft--
+    ) {
       const app = apps[Math.floor(this.#random() * apps.length)]!;
       app.release++;
       this.#rollOut(app.namespace, app.name, app.release);
@@ -81,7 +88,7 @@ export class SimulatedKubernetes {
   }
 
   putConfigMap(namespace: string, name: string, data: Readonly<Record<string, string>>): void {
-    this.#put(`configmaps/${namespace}/${name}`, 'v1', 'ConfigMap', { name, namespace }, { data });
+    this.#putObject(`configmaps/${namespace}/${name}`, 'v1', 'ConfigMap', { name, namespace }, { data });
   }
 
   /** Emits one event for each failed container start. */
@@ -108,11 +115,11 @@ export class SimulatedKubernetes {
     };
     this.putConfigMap(namespace, name, settings);
     const password = Buffer.from(this.#randomHex(24)).toString('base64');
-    this.#put(`secrets/${namespace}/${name}`, 'v1', 'Secret', metadata, {
+    this.#putObject(`secrets/${namespace}/${name}`, 'v1', 'Secret', metadata, {
       type: 'Opaque',
       data: { password },
     });
-    this.#put(`services/specs/${namespace}/${name}`, 'v1', 'Service', metadata, {
+    this.#putObject(`services/specs/${namespace}/${name}`, 'v1', 'Service', metadata, {
       spec: { selector: { app: name }, ports: [{ port: 80, targetPort: 8080 }], type: 'ClusterIP' },
     });
     this.#apps.set(`${namespace}/${name}`, { namespace, name, release: 0 });
@@ -131,7 +138,7 @@ export class SimulatedKubernetes {
         resources: { requests: { cpu: '100m', memory: '256Mi' }, limits: { memory: '512Mi' } },
       },
     ];
-    this.#put(
+    this.#putObject(
       `deployments/${namespace}/${name}`,
       'apps/v1',
       'Deployment',
@@ -151,7 +158,7 @@ export class SimulatedKubernetes {
     for (let replica = 0; replica < REPLICAS; replica++) {
       const pod = `${name}-${this.#randomHex(10)}`;
       const nodeName = NODES[Math.floor(this.#random() * NODES.length)]!;
-      this.#put(
+      this.#putObject(
         `pods/${namespace}/${pod}`,
         'v1',
         'Pod',
@@ -181,7 +188,7 @@ export class SimulatedKubernetes {
       namespace,
       labels: { owner: 'helm' },
     };
-    this.#put(releaseKey(version), 'v1', 'Secret', metadata, {
+    this.#putObject(releaseKey(version), 'v1', 'Secret', metadata, {
       type: 'helm.sh/release.v1',
       data: { release },
     });
@@ -191,7 +198,7 @@ export class SimulatedKubernetes {
   #emitEvent(namespace: string, pod: string, reason: string, message: string, hours = 1): void {
     const name = `${pod}.${this.#randomHex(16)}`;
     const time = this.#now.toISOString();
-    const key = this.#put(
+    const key = this.#putObject(
       `events/${namespace}/${name}`,
       'v1',
       'Event',
@@ -210,7 +217,7 @@ export class SimulatedKubernetes {
     this.#events.push({ key, until: +this.#now + hours * EVENT_TTL_MS });
   }
 
-  #put(place: string, apiVersion: string, kind: string, metadata: Metadata, fields: object): string {
+  #putObject(place: string, apiVersion: string, kind: string, metadata: Metadata, fields: object): string {
     const key = `/registry/${place}`;
     const creationTimestamp = this.#keys.get(key) ?? this.#now.toISOString().replace(/\.\d+/, '');
     this.#keys.set(key, creationTimestamp);

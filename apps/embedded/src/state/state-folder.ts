@@ -60,24 +60,24 @@ async function makeFolder(folder: string): Promise<void> {
 }
 
 async function takeLock(lock: string, folder: string): Promise<void> {
-  const own = `${lock}.${randomUUID()}`;
+  const ownLockFile = `${lock}.${randomUUID()}`;
   // Write the file completely before linking it, so that no reader sees a partial lock.
-  await writeFile(own, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
+  await writeFile(ownLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    while (!(await tryCreateLockLink(own, lock))) {
+    while (!(await tryCreateLockLink(ownLockFile, lock))) {
       const holder = await readLockHolder(lock);
       if (holder === 'gone') continue;
       if (isLockHolderAlive(holder)) throw folderInUseError(folder, holder);
       await removeStaleLock(lock);
     }
   } finally {
-    await rm(own, { force: true });
+    await rm(ownLockFile, { force: true });
   }
 }
 
-async function tryCreateLockLink(own: string, lock: string): Promise<boolean> {
+async function tryCreateLockLink(ownLockFile: string, lock: string): Promise<boolean> {
   try {
-    await link(own, lock);
+    await link(ownLockFile, lock);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
@@ -91,10 +91,10 @@ async function tryCreateLockLink(own: string, lock: string): Promise<boolean> {
  */
 async function removeStaleLock(lock: string): Promise<void> {
   const guard = `${lock}.dropping`;
-  const own = `${guard}.${randomUUID()}`;
-  await writeFile(own, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
+  const ownLockFile = `${guard}.${randomUUID()}`;
+  await writeFile(ownLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    if (!(await tryCreateLockLink(own, guard))) {
+    if (!(await tryCreateLockLink(ownLockFile, guard))) {
       await sleep(10);
       const dropping = await readLockHolder(guard);
       // The holder of the guard died while holding it.
@@ -106,7 +106,7 @@ async function removeStaleLock(lock: string): Promise<void> {
     if (holder !== 'gone' && !isLockHolderAlive(holder)) await rm(lock, { force: true });
     await rm(guard, { force: true });
   } finally {
-    await rm(own, { force: true });
+    await rm(ownLockFile, { force: true });
   }
 }
 

@@ -26,15 +26,15 @@ export async function replicateKeyFiles(
 ): Promise<void> {
   // In a replication cycle only epoch keys are copied. Otherwise each store would restore key files that were
   // removed from the other.
-  const which = replicatesTo(config, to, from) ? 'epochs' : 'all';
-  const warnOnce = (message: string, more: object): void => {
-    const key = JSON.stringify([from, to, message, more]);
+  const keySelection = replicatesTo(config, to, from) ? 'epochs' : 'all';
+  const warnOnce = (message: string, extraFields: object): void => {
+    const key = JSON.stringify([from, to, message, extraFields]);
     if (warned.has(key)) return;
     warned.add(key);
-    log.warn(message, { from, to, ...more });
+    log.warn(message, { from, to, ...extraFields });
   };
   try {
-    const { carried, onlyThere, damaged } = await copyKeyFiles(source, target, signal, which);
+    const { carried, onlyThere, damaged } = await copyKeyFiles(source, target, signal, keySelection);
     for (const keyFile of carried)
       log.info('Copied a key file to a replication target.', { from, to, keyFile });
     for (const keyFile of onlyThere)
@@ -52,12 +52,12 @@ export async function replicateKeyFiles(
 
 /** Whether `from` replicates to `to`, directly or through other stores. */
 export function replicatesTo(config: ReplicateKeysContext['config'], from: string, to: string): boolean {
-  const seen = new Set<string>();
+  const seenNames = new Set<string>();
   const open = [from];
   for (let name = open.pop(); name !== undefined; name = open.pop()) {
     if (name === to) return true;
-    if (seen.has(name)) continue;
-    seen.add(name);
+    if (seenNames.has(name)) continue;
+    seenNames.add(name);
     open.push(...(config[name]?.replicateTo ?? []));
   }
   return false;

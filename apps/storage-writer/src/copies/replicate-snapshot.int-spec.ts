@@ -75,7 +75,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
       true,
       false,
     ]);
-    expect(bench.warnings.filter((said) => said.startsWith('Only the target'))).toHaveLength(1);
+    expect(bench.warnings.filter((warning) => warning.startsWith('Only the target'))).toHaveLength(1);
   });
 
   it('is still copied if the key files cannot be', async () => {

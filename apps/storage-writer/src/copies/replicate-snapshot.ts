@@ -103,18 +103,18 @@ function createProgressReporter(
   { log }: Pick<CopyContext, 'log'>,
   job: CopiesJob,
 ): { observe: (now: CopyProgress) => void; end: () => Promise<void> } {
-  let reported: Promise<void> = Promise.resolve();
-  let toldAt = -Infinity;
+  let lastReport: Promise<void> = Promise.resolve();
+  let reportedAt = -Infinity;
   return {
     observe: (now) => {
-      if (performance.now() - toldAt < REPORT_INTERVAL_MS) return;
-      toldAt = performance.now();
-      reported = reported
+      if (performance.now() - reportedAt < REPORT_INTERVAL_MS) return;
+      reportedAt = performance.now();
+      lastReport = lastReport
         .then(() => job.updateProgress({ ...now }))
         // Progress reports must not fail a copy.
         .catch((error: unknown) => log.debug('Could not publish progress.', { error }));
     },
-    end: () => reported,
+    end: () => lastReport,
   };
 }
 

@@ -96,11 +96,11 @@ export class CopyFixture {
   get context(): CopyContext {
     return {
       log: {
-        debug: (...said) => this.#log.debug(...said),
-        info: (...said) => this.#log.info(...said),
-        warn: (...said) => {
-          this.warnings.push(said[0]);
-          this.#log.warn(...said);
+        debug: (...logArguments) => this.#log.debug(...logArguments),
+        info: (...logArguments) => this.#log.info(...logArguments),
+        warn: (...logArguments) => {
+          this.warnings.push(logArguments[0]);
+          this.#log.warn(...logArguments);
         },
       },
       config: this.#config,

@@ -29,8 +29,8 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
       count,
     });
   }
-  const own = new Uint8Array(bytes);
-  const view = toDataView(own);
+  const copy = new Uint8Array(bytes);
+  const view = toDataView(copy);
   const ids: number[] = [];
   const keys: Uint8Array[] = [];
   let previousKey = 0;
@@ -38,7 +38,7 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
     const key = at + view.getUint32(at, true);
     const keyBytes = view.getUint32(at + 4, true);
     const keyEnd = key + keyBytes;
-    if (key !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES || keyEnd > own.length) {
+    if (key !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES || keyEnd > copy.length) {
       throw damagedFileError(
         'bbolt.element',
         `Child ${child} of branch page ${page} has an invalid offset or size.`,
@@ -48,7 +48,7 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
         },
       );
     }
-    if (child > 0 && compareRanges(own, previousKey, end, own, key, keyEnd) >= 0) {
+    if (child > 0 && compareRanges(copy, previousKey, end, copy, key, keyEnd) >= 0) {
       throw damagedFileError(
         'bbolt.key-order',
         `The keys on branch page ${page} are not in ascending order.`,
@@ -56,10 +56,10 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
       );
     }
     ids.push(readU64(view, at + 8));
-    keys.push(own.subarray(key, keyEnd));
+    keys.push(copy.subarray(key, keyEnd));
     previousKey = key;
     end = keyEnd;
   }
-  requireLastPageUsed(header, own.length, end, false);
+  requireLastPageUsed(header, copy.length, end, false);
   return { ids, keys };
 }

@@ -28,26 +28,26 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
   let nextSlot = 0;
   let nextBlock = NONE;
   let run = 1;
-  let joined = new Uint8Array(0);
+  let joinedBytes = new Uint8Array(0);
 
   /** Returns the slot of `block` in the ring, and reads the block first if it is not cached. */
   function loadBlock(block: number): number {
-    const held = slotByBlock.get(block);
-    if (held !== undefined) return held;
+    const cachedSlot = slotByBlock.get(block);
+    if (cachedSlot !== undefined) return cachedSlot;
     run = block === nextBlock ? Math.min(run * 2, runBlocks) : 1;
     if (nextSlot + run > slots) nextSlot = 0;
     const first = nextSlot;
     const start = block * BLOCK;
     const length = Math.min(run * BLOCK, size - start);
-    const filled = Math.ceil(length / BLOCK);
-    for (let slot = first; slot < first + filled; slot++) evict(slot);
+    const filledSlots = Math.ceil(length / BLOCK);
+    for (let slot = first; slot < first + filledSlots; slot++) evict(slot);
     readFully(fd, ring, first * BLOCK, length, start, size);
-    for (let i = 0; i < filled; i++) {
+    for (let i = 0; i < filledSlots; i++) {
       slotByBlock.set(block + i, first + i);
       blockBySlot[first + i] = block + i;
     }
-    nextSlot = first + filled;
-    nextBlock = block + filled;
+    nextSlot = first + filledSlots;
+    nextBlock = block + filledSlots;
     return first;
   }
 
@@ -59,9 +59,9 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
 
   /** Reads a large range without the ring, because it would evict everything else. */
   function readUncached(position: number, length: number): Uint8Array {
-    if (joined.length < length) joined = new Uint8Array(length);
-    readFully(fd, joined, 0, length, position, size);
-    return joined.subarray(0, length);
+    if (joinedBytes.length < length) joinedBytes = new Uint8Array(length);
+    readFully(fd, joinedBytes, 0, length, position, size);
+    return joinedBytes.subarray(0, length);
   }
 
   function readAcrossBlocks(position: number, length: number, firstSlot: number): Uint8Array {
@@ -75,16 +75,16 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
       const start = firstSlot * BLOCK + (position - firstBlock * BLOCK);
       return ring.subarray(start, start + length);
     }
-    if (joined.length < length) joined = new Uint8Array(length);
-    for (let done = 0; done < length;) {
-      const block = Math.floor((position + done) / BLOCK);
-      const inBlock = position + done - block * BLOCK;
-      const part = Math.min(BLOCK - inBlock, length - done);
+    if (joinedBytes.length < length) joinedBytes = new Uint8Array(length);
+    for (let bytesDone = 0; bytesDone < length;) {
+      const block = Math.floor((position + bytesDone) / BLOCK);
+      const inBlock = position + bytesDone - block * BLOCK;
+      const part = Math.min(BLOCK - inBlock, length - bytesDone);
       const start = loadBlock(block) * BLOCK + inBlock;
-      joined.set(ring.subarray(start, start + part), done);
-      done += part;
+      joinedBytes.set(ring.subarray(start, start + part), bytesDone);
+      bytesDone += part;
     }
-    return joined.subarray(0, length);
+    return joinedBytes.subarray(0, length);
   }
 
   return {
@@ -105,24 +105,24 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
 
 function readFully(
   fd: number,
-  into: Uint8Array,
+  target: Uint8Array,
   offset: number,
   length: number,
   position: number,
   size: number,
 ): void {
-  for (let done = 0; done < length;) {
-    let got: number;
+  for (let bytesDone = 0; bytesDone < length;) {
+    let bytesRead: number;
     try {
-      got = readSync(fd, into, offset + done, length - done, position + done);
+      bytesRead = readSync(fd, target, offset + bytesDone, length - bytesDone, position + bytesDone);
     } catch (cause) {
       throw new BoltError('bbolt.read', 'The bbolt file could not be read.', {
         advice: 'Check the disk that holds the file.',
-        context: { position: position + done, length: length - done, size },
+        context: { position: position + bytesDone, length: length - bytesDone, size },
         cause,
       });
     }
-    if (got === 0) throw truncatedError(position, length, position + done);
-    done += got;
+    if (bytesRead === 0) throw truncatedError(position, length, position + bytesDone);
+    bytesDone += bytesRead;
   }
 }

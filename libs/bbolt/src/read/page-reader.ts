@@ -33,9 +33,9 @@ export class PageReader {
   /** @throws BoltError `bbolt.page-id`, `bbolt.page-header`, `bbolt.page-type`, `bbolt.page-overflow`, `bbolt.truncated` */
   readPageExtent(id: number): PageExtent {
     this.requirePagesInRange(id, 0);
-    const { id: own, flags, overflow } = readPageHeader(this.read(id, 0), 0);
-    if (own !== id) {
-      throw damagedFileError('bbolt.page-header', `Page ${id} has the wrong id ${own} in its header.`, {
+    const { id: storedId, flags, overflow } = readPageHeader(this.read(id, 0), 0);
+    if (storedId !== id) {
+      throw damagedFileError('bbolt.page-header', `Page ${id} has the wrong id ${storedId} in its header.`, {
         page: id,
       });
     }

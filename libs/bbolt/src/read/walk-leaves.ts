@@ -48,11 +48,18 @@ export function* walkLeaves(
   while (step !== undefined) {
     const { id, lowerBound, upperBound } = step;
     reader.requirePagesInRange(id, 0);
-    const known = knownLeaf?.(id);
-    if (known !== undefined) {
-      reader.requirePagesInRange(id, known);
-      walk.claim(id, known);
-      yield { id, overflow: known, position: id * reader.pageSize, lowerBound, upperBound, page: undefined };
+    const knownEntry = knownLeaf?.(id);
+    if (knownEntry !== undefined) {
+      reader.requirePagesInRange(id, knownEntry);
+      walk.claim(id, knownEntry);
+      yield {
+        id,
+        overflow: knownEntry,
+        position: id * reader.pageSize,
+        lowerBound,
+        upperBound,
+        page: undefined,
+      };
     } else {
       const { kind, overflow } = reader.readPageExtent(id);
       walk.claim(id, overflow);

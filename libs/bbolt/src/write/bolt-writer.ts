@@ -33,9 +33,10 @@ export class BoltWriter {
   startBucket(name: Uint8Array): void {
     this.tree?.finish();
     this.tree = undefined;
-    const planned = this.plan.buckets[this.started++];
-    if (planned === undefined || compareBytes(planned.name, name) !== 0) throw planMismatchError();
-    this.tree = new TreeWriter(this.plan.pageSize, planned, this.output);
+    const plannedBucket = this.plan.buckets[this.started++];
+    if (plannedBucket === undefined || compareBytes(plannedBucket.name, name) !== 0)
+      throw planMismatchError();
+    this.tree = new TreeWriter(this.plan.pageSize, plannedBucket, this.output);
   }
 
   /**

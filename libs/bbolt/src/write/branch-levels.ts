@@ -71,11 +71,11 @@ export class BranchLevels {
     const level = (this.levels[depth] ??= newLevel());
     level.children.push(child);
     if (level.waiting) {
-      const full = level.children.slice(0, -MIN_CHILDREN);
+      const completeChildren = level.children.slice(0, -MIN_CHILDREN);
       level.children = level.children.slice(-MIN_CHILDREN);
       level.bytes = branchBytes(level.children);
       level.waiting = false;
-      this.closeBranch(depth, full);
+      this.closeBranch(depth, completeChildren);
       return;
     }
     const bytes = level.bytes + childBytes(child);

@@ -91,9 +91,9 @@ export class BoltPlanner {
     const buckets: PlannedBucket[] = [];
     let pageCount = top.endPage;
     for (const bucket of this.buckets) {
-      const moved = { ...bucket, ...relocateTree(pageCount, bucket) };
-      buckets.push(moved);
-      pageCount = moved.endPage;
+      const relocatedBucket = { ...bucket, ...relocateTree(pageCount, bucket) };
+      buckets.push(relocatedBucket);
+      pageCount = relocatedBucket.endPage;
     }
     return { pageSize, size: pageCount * pageSize, pageCount, top, buckets };
   }
@@ -122,9 +122,9 @@ class TreePlanner implements PackedPages {
 
   onLeafClosed(rows: number): void {
     if (this.leaves === this.leafRows.length) {
-      const more = new Uint16Array(this.leaves * 2);
-      more.set(this.leafRows);
-      this.leafRows = more;
+      const grownRows = new Uint16Array(this.leaves * 2);
+      grownRows.set(this.leafRows);
+      this.leafRows = grownRows;
     }
     this.leafRows[this.leaves++] = rows;
   }

@@ -21,7 +21,7 @@ export class PageOutput {
   view: DataView;
   /** The number of bytes passed to the sink. */
   emitted = 0;
-  private used = 0;
+  private usedBytes = 0;
   private readonly sink: BoltSink;
   private readonly memory: BatchMemory | undefined;
 
@@ -37,39 +37,39 @@ export class PageOutput {
    * zeroed.
    */
   reserve(length: number): number {
-    if (this.used + length > BATCH_BYTES) this.flush();
-    const start = this.used;
-    this.used += length;
+    if (this.usedBytes + length > BATCH_BYTES) this.flush();
+    const start = this.usedBytes;
+    this.usedBytes += length;
     return start;
   }
 
   /** Releases the last `length` reserved bytes. */
   unreserve(length: number): void {
-    this.used -= length;
+    this.usedBytes -= length;
   }
 
   /** Appends bytes of any length, across batches if necessary. */
   append(bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length;) {
-      const part = Math.min(bytes.length - done, this.freeBytes());
-      this.buffer.set(bytes.subarray(done, done + part), this.reserve(part));
-      done += part;
+    for (let bytesDone = 0; bytesDone < bytes.length;) {
+      const part = Math.min(bytes.length - bytesDone, this.freeBytes());
+      this.buffer.set(bytes.subarray(bytesDone, bytesDone + part), this.reserve(part));
+      bytesDone += part;
     }
   }
 
   writeZeros(length: number): void {
-    for (let left = length; left > 0;) {
-      const part = Math.min(left, this.freeBytes());
+    for (let bytesLeft = length; bytesLeft > 0;) {
+      const part = Math.min(bytesLeft, this.freeBytes());
       const start = this.reserve(part);
       this.buffer.fill(0, start, start + part);
-      left -= part;
+      bytesLeft -= part;
     }
   }
 
   flush(): void {
-    const batch = this.buffer.subarray(0, this.used);
+    const batch = this.buffer.subarray(0, this.usedBytes);
     // Reset before calling the sink. If the sink throws, the file is too short, which `finish` reports.
-    this.used = 0;
+    this.usedBytes = 0;
     const { length } = batch;
     if (length === 0) return;
     // The length was read above because the sink may transfer a caller-supplied buffer to another thread.
@@ -81,7 +81,7 @@ export class PageOutput {
   }
 
   private freeBytes(): number {
-    if (this.used === BATCH_BYTES) this.flush();
-    return BATCH_BYTES - this.used;
+    if (this.usedBytes === BATCH_BYTES) this.flush();
+    return BATCH_BYTES - this.usedBytes;
   }
 }

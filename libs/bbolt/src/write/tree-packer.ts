@@ -48,9 +48,9 @@ export class TreePacker {
     this.pages = pages;
     this.branches = new BranchLevels(pageSize, (children, bytes) => {
       const id = this.nextPage;
-      const needed = Math.ceil(bytes / pageSize);
-      this.nextPage += needed;
-      pages.onBranchClosed(id, children, needed);
+      const neededPages = Math.ceil(bytes / pageSize);
+      this.nextPage += neededPages;
+      pages.onBranchClosed(id, children, neededPages);
       return id;
     });
   }
@@ -96,9 +96,9 @@ export class TreePacker {
     if (bytes <= this.leafCapacity) return true;
     if (bytes > SHARED_LEAF_BYTES) return false;
     const pages = Math.ceil(bytes / this.pageSize);
-    const saved = Math.ceil((PAGE_HEADER_BYTES + rowBytes) / this.pageSize) - (pages - this.leafPages);
-    const left = this.leafCapacity - this.leafBytes;
-    if (saved < 0 || (saved === 0 && left * TOLERATED_WASTE <= this.pageSize)) return false;
+    const savedPages = Math.ceil((PAGE_HEADER_BYTES + rowBytes) / this.pageSize) - (pages - this.leafPages);
+    const bytesLeft = this.leafCapacity - this.leafBytes;
+    if (savedPages < 0 || (savedPages === 0 && bytesLeft * TOLERATED_WASTE <= this.pageSize)) return false;
     this.leafPages = pages;
     this.leafCapacity = pages * this.pageSize;
     return true;

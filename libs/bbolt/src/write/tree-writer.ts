@@ -14,8 +14,8 @@ import { type PageOutput } from './page-output.ts';
 import { BATCH_BYTES, SHARED_LEAF_BYTES, TreePacker, type PackedPages } from './tree-packer.ts';
 import { outOfOrderError } from './write-checks.ts';
 
-/** Writes a row's key, then its value, at an offset of `out`. */
-export type WriteRow = (out: Uint8Array, at: number) => void;
+/** Writes a row's key, then its value, at an offset of `output`. */
+export type WriteRow = (output: Uint8Array, at: number) => void;
 
 /** Writes the pages of one tree as its rows arrive. */
 export class TreeWriter implements PackedPages {
@@ -49,9 +49,9 @@ export class TreeWriter implements PackedPages {
 
   /** @throws BoltError `bbolt.write-order`, `bbolt.plan-mismatch` */
   writeRow(key: Uint8Array, value: Uint8Array, flags: number): void {
-    this.writeRowInPlace(key.length, value.length, flags, (out, at) => {
-      out.set(key, at);
-      out.set(value, at + key.length);
+    this.writeRowInPlace(key.length, value.length, flags, (output, at) => {
+      output.set(key, at);
+      output.set(value, at + key.length);
     });
   }
 

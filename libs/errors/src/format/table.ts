@@ -27,9 +27,9 @@ export function formatTable(columns: readonly Column[], rows: readonly (readonly
 export function formatFields(
   fields: readonly (readonly [name: string, value: string | undefined])[],
 ): string {
-  const shown = fields.filter((field): field is readonly [string, string] => field[1] !== undefined);
-  const width = Math.max(0, ...shown.map(([name]) => displayWidth(name)));
-  return shown
+  const shownFields = fields.filter((field): field is readonly [string, string] => field[1] !== undefined);
+  const width = Math.max(0, ...shownFields.map(([name]) => displayWidth(name)));
+  return shownFields
     .map(([name, text]) => {
       // Continuation lines are indented to the value column, so that they cannot be mistaken for fields.
       const lines = text.replace(/\n\s*/g, `\n${' '.repeat(width + 4)}`);

@@ -32,15 +32,15 @@ export async function recentArrivals(
   store: string,
 ): Promise<RecentArrival[]> {
   const since = Date.now() - RECENT_MS;
-  const found = await orRedisError(
+  const reply = await orRedisError(
     client.zrangebyscore(keys.arrivals(prefix, store), since, '+inf', 'WITHSCORES'),
   );
-  return found.flatMap((arrival, at) => {
+  return reply.flatMap((arrival, at) => {
     if (at % 2 === 1) return [];
     // Cluster names may contain spaces, so only the first space is a separator.
     const space = arrival.indexOf(' ');
     const cluster = arrival.slice(space + 1);
-    return [{ cluster, snapshot: arrival.slice(0, space), at: new Date(Number(found[at + 1])) }];
+    return [{ cluster, snapshot: arrival.slice(0, space), at: new Date(Number(reply[at + 1])) }];
   });
 }
 

@@ -33,15 +33,15 @@ export async function claimRunning(
 ): Promise<{ backup: string; joined: boolean }> {
   const key = keys.running(redis.prefix, store, cluster);
   for (;;) {
-    const found = await orRedisError(redis.client.get(key));
-    const claim = found === null ? undefined : parseClaim(found);
+    const storedClaim = await orRedisError(redis.client.get(key));
+    const claim = storedClaim === null ? undefined : parseClaim(storedClaim);
     if (claim?.backup === backup) return { backup, joined: false };
     if (claim !== undefined) {
       const alive = (await isAlive(claim.backup)) ?? Date.now() - claim.since < GRACE_MS;
       if (alive) return { backup: claim.backup, joined: true };
     }
-    const ours = `${backup} ${Date.now()}`;
-    if ((await runScript(redis.client, REPLACE, key, [found ?? '', ours, KEEP_MS])) === 1) {
+    const ownClaim = `${backup} ${Date.now()}`;
+    if ((await runScript(redis.client, REPLACE, key, [storedClaim ?? '', ownClaim, KEEP_MS])) === 1) {
       return { backup, joined: false };
     }
     // Another process changed the claim first. Read it again.

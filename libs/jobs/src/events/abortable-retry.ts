@@ -24,8 +24,8 @@ export async function retryUntilAborted<Result>(
       return await work();
     } catch (error) {
       if (isAborted(signal)) return undefined;
-      const known = toRedisError(error);
-      if (!TEMPORARY_CODES.includes(known?.code)) throw known ?? error;
+      const redisError = toRedisError(error);
+      if (!TEMPORARY_CODES.includes(redisError?.code)) throw redisError ?? error;
       await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
     }
   }

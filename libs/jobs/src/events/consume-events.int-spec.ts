@@ -70,9 +70,9 @@ await describeWith(requireRedis(), 'a consumer group', (program) => {
   };
 
   it('stops on abort while Redis is unavailable', async () => {
-    const away = connectRedis({ url: 'redis://127.0.0.1:1' });
+    const unreachableRedis = connectRedis({ url: 'redis://127.0.0.1:1' });
     const ending = new AbortController();
-    const ended = consumeEvents(away, {
+    const ended = consumeEvents(unreachableRedis, {
       group: 'g',
       consumer: 'c',
       handler: none,
@@ -81,7 +81,7 @@ await describeWith(requireRedis(), 'a consumer group', (program) => {
     });
     ending.abort();
     await ended;
-    await away.close();
+    await unreachableRedis.close();
   });
 
   it('shares the events among its consumers, while another group receives all of them in order', async () => {

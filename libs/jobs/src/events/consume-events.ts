@@ -91,20 +91,20 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
     await retryUntilAborted(signal, () => group.create(options.from ?? '$'));
     // Entries come from three sources: this consumer's pending entries from an earlier run, entries that
     // other consumers abandoned, and new entries.
-    let own: string | undefined = STREAM_START;
+    let pendingCursor: string | undefined = STREAM_START;
     let nextClaimAt = 0;
     while (!signal.aborted) {
       await retryUntilAborted(signal, async () => {
         try {
-          if (own !== undefined) await handleOwnPending(own);
-          own = undefined;
+          if (pendingCursor !== undefined) await handleOwnPending(pendingCursor);
+          pendingCursor = undefined;
           if (Date.now() >= nextClaimAt) {
             reportGap(await group.findGap());
             await claimAbandoned();
             nextClaimAt = Date.now() + claimIdleMs / 2;
           }
-          const fresh = await group.readNew(Math.min(BLOCK_MS, claimIdleMs / 2));
-          if (fresh !== undefined) await handle(fresh);
+          const newEntry = await group.readNew(Math.min(BLOCK_MS, claimIdleMs / 2));
+          if (newEntry !== undefined) await handle(newEntry);
         } catch (error) {
           await recreateIfLost(error);
         }
@@ -115,9 +115,9 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   async function handleOwnPending(from: string): Promise<void> {
     let after: string | undefined = from;
     while (after !== undefined && !signal.aborted) {
-      const left = await group.readOwnPending(after);
-      if (left !== undefined) await handle(left);
-      after = left?.id;
+      const pendingEntry = await group.readOwnPending(after);
+      if (pendingEntry !== undefined) await handle(pendingEntry);
+      after = pendingEntry?.id;
     }
   }
 
@@ -125,16 +125,16 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
     let from = STREAM_START;
     do {
       const { taken, next } = await group.claimIdleEntry(claimIdleMs, from);
-      for (const left of taken) await handle(left);
+      for (const pendingEntry of taken) await handle(pendingEntry);
       from = next;
     } while (from !== STREAM_START && !signal.aborted);
   }
 
   /** If Redis has lost its data, the group is gone too. Everything now in the stream is then unread. */
   async function recreateIfLost(error: unknown): Promise<void> {
-    const lost =
+    const isGroupLost =
       error instanceof Error && !(error instanceof JobsError) && /NOGROUP|no such key/.test(error.message);
-    if (!lost) throw error;
+    if (!isGroupLost) throw error;
     await group.create('0');
     reportGap({ after: STREAM_START, next: undefined });
   }
@@ -168,37 +168,37 @@ async function processEntry({ id, fields, deliveries }: Delivered, options: Opti
   }
   const entry = toStreamEntry(id, fields);
   if (!matchesFilter(entry, options)) return true;
-  const read = readEntry(entry);
-  if ('unreadable' in read) {
-    options.onUnreadable?.(read.unreadable);
+  const parsedEntry = readEntry(entry);
+  if ('unreadable' in parsedEntry) {
+    options.onUnreadable?.(parsedEntry.unreadable);
     return true;
   }
-  const streamed = { id, event: read.event };
+  const streamedEvent = { id, event: parsedEntry.event };
   // The limit is already exceeded: the previous consumer died during the last allowed delivery.
   if (deliveries > options.maxDeliveries)
-    return reportPoisonEvent(streamed, deliveries - 1, undefined, options);
+    return reportPoisonEvent(streamedEvent, deliveries - 1, undefined, options);
   try {
-    await options.handler(read.event, { id, deliveries });
+    await options.handler(parsedEntry.event, { id, deliveries });
     return true;
   } catch (error) {
-    options.onError?.(error, streamed);
+    options.onError?.(error, streamedEvent);
     return deliveries < options.maxDeliveries
       ? false
-      : reportPoisonEvent(streamed, deliveries, error, options);
+      : reportPoisonEvent(streamedEvent, deliveries, error, options);
   }
 }
 
 async function reportPoisonEvent(
-  streamed: StreamedEvent,
+  streamedEvent: StreamedEvent,
   deliveries: number,
   error: unknown,
   options: Options,
 ): Promise<boolean> {
   try {
-    await options.onPoison({ ...streamed, deliveries, error });
+    await options.onPoison({ ...streamedEvent, deliveries, error });
     return true;
   } catch (failure) {
-    options.onError?.(failure, streamed);
+    options.onError?.(failure, streamedEvent);
     return false;
   }
 }
@@ -220,10 +220,10 @@ const DISCONNECT_TIMEOUT_MS = 1000;
  */
 async function endConnection(client: Redis): Promise<void> {
   const isReady = client.status === 'ready';
-  const ended = isReady
+  const disconnection = isReady
     ? once(client, 'end', { signal: AbortSignal.timeout(DISCONNECT_TIMEOUT_MS) })
     : undefined;
   client.disconnect();
   // A frozen Redis never closes its side of the connection.
-  await ended?.catch(() => undefined);
+  await disconnection?.catch(() => undefined);
 }

@@ -71,10 +71,10 @@ export class ConsumerGroup {
     const transaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
     const [info, groups] = (await this.#run(unwrapReplies(transaction.exec()))) as [unknown[], string[][]];
     const readInfoField = (group: readonly string[], name: string) => group[group.indexOf(name) + 1]!;
-    const ours = groups.find((group) => readInfoField(group, 'name') === this.#group);
-    return ours === undefined
+    const ownGroup = groups.find((group) => readInfoField(group, 'name') === this.#group);
+    return ownGroup === undefined
       ? undefined
-      : findGapAfter(readInfoField(ours, 'last-delivered-id'), parseStreamInfo(info));
+      : findGapAfter(readInfoField(ownGroup, 'last-delivered-id'), parseStreamInfo(info));
   }
 
   /** Waits up to `blockMs` for an entry that has not been delivered to any consumer. */
@@ -106,9 +106,11 @@ export class ConsumerGroup {
       this.#client.xautoclaim(this.#stream, this.#group, this.#consumer, idleMs, from, 'COUNT', 1),
     );
     const [next, entries, trimmed = []] = reply as [string, (RawEntry | null)[], string[]?];
-    const lost = trimmed.map((id) => ({ id, fields: undefined, deliveries: 0 }));
-    const present = entries.filter((entry) => entry !== null).map((entry) => this.#withDeliveryCount(entry));
-    return { taken: [...lost, ...(await Promise.all(present))], next };
+    const trimmedEntries = trimmed.map((id) => ({ id, fields: undefined, deliveries: 0 }));
+    const presentEntries = entries
+      .filter((entry) => entry !== null)
+      .map((entry) => this.#withDeliveryCount(entry));
+    return { taken: [...trimmedEntries, ...(await Promise.all(presentEntries))], next };
   }
 
   /** Sends a heartbeat for an entry that is being handled, so that other consumers do not claim it. */
@@ -130,8 +132,9 @@ export class ConsumerGroup {
     return unlessAborted(orRedisError(command), this.#signal);
   }
 
-  async #readFirstEntry(reading: Promise<unknown>): Promise<RawEntry | undefined> {
-    const reply = (await this.#run(reading)) as readonly (readonly [string, readonly RawEntry[]])[] | null;
+  async #readFirstEntry(pendingRead: Promise<unknown>): Promise<RawEntry | undefined> {
+    const reply = (await this.#run(pendingRead)) as
+      readonly (readonly [string, readonly RawEntry[]])[] | null;
     return reply?.[0]?.[1][0];
   }
 

@@ -97,11 +97,11 @@ await describeWith(requireRedis(), 'emitting events', (program) => {
   });
 
   it('fails with a retryable error while Redis is unavailable', async () => {
-    const away = connectRedis({ url: 'redis://127.0.0.1:1', failFast: true });
-    await expect(emitEvent(away, 'store.reachable', { store: 'main' })).rejects.toMatchObject({
+    const unreachableRedis = connectRedis({ url: 'redis://127.0.0.1:1', failFast: true });
+    await expect(emitEvent(unreachableRedis, 'store.reachable', { store: 'main' })).rejects.toMatchObject({
       code: 'redis.unreachable',
       retryable: true,
     });
-    await away.close();
+    await unreachableRedis.close();
   });
 });

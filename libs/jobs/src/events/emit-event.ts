@@ -155,8 +155,12 @@ export function outcomeEvents(
 ): CloudEvent[] {
   const { cluster, store, snapshot, proof } = result;
   const warnings = result.warnings.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_WARNING_LENGTH));
-  const reported = { ...result, warnings };
-  const committed = makeEvent('backup.committed', { backup, cluster, store, result: reported }, options);
+  const reportedResult = { ...result, warnings };
+  const committed = makeEvent(
+    'backup.committed',
+    { backup, cluster, store, result: reportedResult },
+    options,
+  );
   if (proof === 'proven') return [committed];
   const reason = result.proofReason ?? 'No reason was given.';
   const data = { backup, cluster, store, snapshot, reason };
@@ -178,6 +182,6 @@ export function emitOutcome(
 
 /** Whether an event has already reported the backup as committed. Its job may not have completed yet. */
 export async function wasCommitEmitted({ client, prefix }: RedisHandle, backup: string): Promise<boolean> {
-  const reported = committedEventIds(backup).map((id) => keys.emitted(prefix, id));
-  return (await orRedisError(client.exists(...reported))) > 0;
+  const emittedKeys = committedEventIds(backup).map((id) => keys.emitted(prefix, id));
+  return (await orRedisError(client.exists(...emittedKeys))) > 0;
 }

@@ -52,9 +52,9 @@ export async function* readEvents(
   for await (const entries of readBatches(redis, { from, signal, onGap })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, options)) continue;
-      const read = readEntry(entry);
-      if ('unreadable' in read) onUnreadable?.(read.unreadable);
-      else yield { id: entry.id, event: read.event };
+      const parsedEntry = readEntry(entry);
+      if ('unreadable' in parsedEntry) onUnreadable?.(parsedEntry.unreadable);
+      else yield { id: entry.id, event: parsedEntry.event };
       if (signal.aborted) return;
     }
   }

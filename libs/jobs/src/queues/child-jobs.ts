@@ -44,15 +44,15 @@ export async function addChild<Name extends QueueName>(
  * that child's failure.
  */
 export async function waitForChildren(redis: RedisHandle, job: Job, token: string): Promise<void> {
-  let moved: boolean;
+  let isMoved: boolean;
   try {
-    moved = await job.moveToWaitingChildren(token);
+    isMoved = await job.moveToWaitingChildren(token);
   } catch (error) {
     // A child has failed, but BullMQ's error does not say which one.
     if (!(error instanceof UnrecoverableError)) throw error;
     throw failureToError((await readChildFailure(redis, job)) ?? parseFailedReason(error.message));
   }
-  if (moved) throw new WaitingChildrenError();
+  if (isMoved) throw new WaitingChildrenError();
 }
 
 /** The job fields needed to find out why it failed. */
@@ -63,9 +63,9 @@ type FailedJob = Pick<Job, 'id' | 'queueQualifiedName' | 'failedReason'>;
  * returns the child's failure.
  */
 export async function readJobFailure(redis: RedisHandle, job: FailedJob): Promise<JobFailure | undefined> {
-  const own = parseJobFailure(job);
-  if (own?.code !== 'job.child-failed') return own;
-  return (await readChildFailure(redis, job)) ?? own;
+  const ownFailure = parseJobFailure(job);
+  if (ownFailure?.code !== 'job.child-failed') return ownFailure;
+  return (await readChildFailure(redis, job)) ?? ownFailure;
 }
 
 /** Converts a job failure into a non-retryable error. */
@@ -75,9 +75,9 @@ export function failureToError({ code, message, advice }: JobFailure): JobsError
 
 /** Returns why a child of this job failed, or `undefined` if none has. */
 export async function readChildFailure(redis: RedisHandle, job: FailedJob): Promise<JobFailure | undefined> {
-  const named = parseFailedChildKey(getFailedReason(job));
+  const failedChild = parseFailedChildKey(getFailedReason(job));
   const [first] = await redis.client.zrange(`${job.queueQualifiedName}:${job.id!}:unsuccessful`, '0', '0');
-  for (const key of [named, first]) {
+  for (const key of [failedChild, first]) {
     const reason = key === undefined ? null : await redis.client.hget(key, 'failedReason');
     if (reason !== null) return parseFailedReason(reason);
   }

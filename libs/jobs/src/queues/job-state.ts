@@ -52,9 +52,9 @@ export function formatFailure({ code, message, advice }: JobFailure): string {
 }
 
 export function parseFailedReason(reason: string): JobFailure {
-  const own = /^\[([a-z][a-z0-9.-]*)\] ([^]*?)(?:\nAdvice: ([^]*))?$/.exec(reason);
-  if (own !== null) {
-    const [, code = '', message = '', advice] = own;
+  const match = /^\[([a-z][a-z0-9.-]*)\] ([^]*?)(?:\nAdvice: ([^]*))?$/.exec(reason);
+  if (match !== null) {
+    const [, code = '', message = '', advice] = match;
     return { code, message, ...(advice === undefined ? {} : { advice }) };
   }
   if (reason === STALLED) {
@@ -91,11 +91,11 @@ export function parseJobFailure(job: Pick<Job, 'failedReason'>): JobFailure | un
 
 /** Converts any error into a job failure. The message includes the error's causes. */
 export function toJobFailure(error: unknown): JobFailure {
-  const known = isKlosetError(error) ? error : undefined;
-  const advice = known?.advice;
+  const klosetError = isKlosetError(error) ? error : undefined;
+  const advice = klosetError?.advice;
   const description = describeError(error);
   return {
-    code: known?.code ?? 'job.unexpected',
+    code: klosetError?.code ?? 'job.unexpected',
     message: advice === undefined ? description : description.slice(0, -advice.length - 1),
     ...(advice === undefined ? {} : { advice }),
   };

@@ -65,17 +65,17 @@ export function openWorker<Name extends QueueName, Result>(
     token: string | undefined,
     signal: AbortSignal | undefined,
   ): Promise<Result> => {
-    const running = trackJob(worker, job.id!, signal!);
+    const runningJob = trackJob(worker, job.id!, signal!);
     try {
-      running.signal.throwIfAborted();
+      runningJob.signal.throwIfAborted();
       // BullMQ hands out delayed jobs even from a full Redis. Test a write first, to avoid work whose result
       // cannot be saved.
       if (wasFull) await redis.client.set(keys.writeProbe(redis.prefix), '1', 'PX', 1000);
       wasFull = false;
       job.data = validateReceivedJobData(kind, job.data) as JobData[KindOf<Name>];
-      return await processor(job, token!, running.signal);
+      return await processor(job, token!, runningJob.signal);
     } catch (error) {
-      if (running.interrupted && !isBullControlFlowError(error)) {
+      if (runningJob.interrupted && !isBullControlFlowError(error)) {
         await job.moveToWait(token);
         throw new WaitingError();
       }
@@ -86,7 +86,7 @@ export function openWorker<Name extends QueueName, Result>(
       }
       throw await toBullError(error, worker, policy);
     } finally {
-      running.done();
+      runningJob.done();
     }
   };
   const worker: Worker<JobData[KindOf<Name>], Result> = new Worker(name, process, {
@@ -97,8 +97,8 @@ export function openWorker<Name extends QueueName, Result>(
     stalledInterval: options.stalledIntervalMs ?? policy.stalledIntervalMs,
     maxStalledCount: policy.maxStalledCount,
     settings: {
-      backoffStrategy: (tries = 1, _type, error) =>
-        Math.max(backOffMs(policy.backOff, tries), getRetryAfterMs(error)),
+      backoffStrategy: (attemptsMade = 1, _type, error) =>
+        Math.max(backOffMs(policy.backOff, attemptsMade), getRetryAfterMs(error)),
     },
     ...(policy.throttling === 'never' ? {} : { limiter: UNREACHABLE_LIMIT }),
     ...(options.telemetry === undefined ? {} : { telemetry: options.telemetry }),
@@ -156,22 +156,22 @@ function lockLostError(job: string): JobsError {
 /** Whether the error is one that processors throw to tell BullMQ that the job was moved to another state. */
 function isBullControlFlowError(error: unknown): boolean {
   return [WaitingChildrenError, WaitingError, DelayedError, RateLimitError].some(
-    (known) => error instanceof known,
+    (errorClass) => error instanceof errorClass,
   );
 }
 
 async function toBullError(error: unknown, worker: Worker, { throttling }: QueuePolicy): Promise<Error> {
   if (isBullControlFlowError(error) || error instanceof UnrecoverableError) return error as Error;
-  const known = toRedisError(error) ?? error;
-  const reason = formatFailure(toJobFailure(known));
-  if (throttling !== 'never' && isKlosetError(known) && throttling.codes.includes(known.code)) {
+  const redisError = toRedisError(error) ?? error;
+  const reason = formatFailure(toJobFailure(redisError));
+  if (throttling !== 'never' && isKlosetError(redisError) && throttling.codes.includes(redisError.code)) {
     // Pause the whole queue. This still uses up an attempt, so a store that throttles forever eventually
     // fails the job.
     await worker.getBackend().setRateLimit(throttling.pauseMs);
   }
   const result =
-    isKlosetError(known) && !known.retryable ? new UnrecoverableError(reason) : new Error(reason);
-  result.cause = known;
+    isKlosetError(redisError) && !redisError.retryable ? new UnrecoverableError(reason) : new Error(reason);
+  result.cause = redisError;
   // Keep the stack trace of the original error.
   if (error instanceof Error && error.stack !== undefined) result.stack = error.stack;
   return result;
@@ -281,9 +281,9 @@ export async function drainWorker(worker: Worker, drainMs: number): Promise<void
  * Whether `work` settled within `ms`. Rejections are ignored because the worker also emits them as events.
  */
 async function settlesWithin(work: Promise<unknown>, ms: number): Promise<boolean> {
-  const ended = work.then(
+  const workEnd = work.then(
     () => true,
     () => true,
   );
-  return withTimeoutOr(ended, ms, () => false);
+  return withTimeoutOr(workEnd, ms, () => false);
 }

@@ -40,17 +40,17 @@ export async function queueDepths(redis: RedisHandle, queues: readonly QueueName
   });
   const since = (await unwrapReplies(ages.exec())) as [string | null, string | null][];
   return queues.map((queue, at) => {
-    const [waiting, active, delayed, waitingChildren, failed, completed] = rows[at] as number[];
-    const due = computeDueTime(...since[at]!);
+    const [waitingCount, active, delayed, waitingChildren, failed, completed] = rows[at] as number[];
+    const dueAt = computeDueTime(...since[at]!);
     return {
       queue,
-      waiting: waiting!,
+      waiting: waitingCount!,
       active: active!,
       delayed: delayed!,
       waitingChildren: waitingChildren!,
       failed: failed!,
       completed: completed!,
-      oldestWaitMs: due === undefined ? 0 : Math.max(0, Date.now() - due),
+      oldestWaitMs: dueAt === undefined ? 0 : Math.max(0, Date.now() - dueAt),
     };
   });
 }

@@ -155,15 +155,19 @@ export const QUEUE_POLICIES: Readonly<Record<QueueKind, QueuePolicy>> = {
   },
 };
 
-/** The delay in milliseconds before the next attempt, after `tries` failed attempts. */
-export function backOffMs({ firstMs, mostMs }: BackOff, tries: number, random = Math.random()): number {
-  const full = Math.min(mostMs, firstMs * 2 ** Math.min(tries - 1, 30));
-  return Math.round(full * (0.5 + random / 2));
+/** The delay in milliseconds before the next attempt, after `attemptsMade` failed attempts. */
+export function backOffMs(
+  { firstMs, mostMs }: BackOff,
+  attemptsMade: number,
+  random = Math.random(),
+): number {
+  const delayMs = Math.min(mostMs, firstMs * 2 ** Math.min(attemptsMade - 1, 30));
+  return Math.round(delayMs * (0.5 + random / 2));
 }
 
 /** The number of attempts needed so that the last one happens at least `durationMs` after the first. */
 export function attemptsWithin(durationMs: number, backOff: BackOff): number {
   let attempts = 1;
-  for (let passed = 0; passed < durationMs; attempts++) passed += backOffMs(backOff, attempts, 0);
+  for (let elapsedMs = 0; elapsedMs < durationMs; attempts++) elapsedMs += backOffMs(backOff, attempts, 0);
   return attempts;
 }

@@ -74,6 +74,6 @@ export async function addThaw(queue: JobQueue<typeof THAWS_QUEUE>, thaw: ThawJob
   return true;
 }
 
-function hasFasterTier(one: ThawJob, other: ThawJob): boolean {
-  return THAW_TIERS.indexOf(one.tier) < THAW_TIERS.indexOf(other.tier);
+function hasFasterTier(first: ThawJob, second: ThawJob): boolean {
+  return THAW_TIERS.indexOf(first.tier) < THAW_TIERS.indexOf(second.tier);
 }

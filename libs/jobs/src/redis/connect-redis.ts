@@ -78,18 +78,18 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const openClient = (fast: boolean): Redis => {
     const { mostMs, ...kind } = fast ? FAIL_FAST : WAIT_FOR_REDIS;
     const clientOptions = {
-      ...COMMON,
+      ...COMMON_OPTIONS,
       ...master.options,
       ...kind,
       ...(isTls && { tls: {} }),
       retryStrategy: (times: number): number => reconnectDelayMs(master.tries(times), mostMs),
       connectionName: options.name,
     };
-    const opened =
+    const newClient =
       sentinel === undefined
         ? new MasterRedis(url, clientOptions)
         : new MasterRedis({ ...clientOptions, ...toSentinelOptions(sentinel, settings) });
-    return reportErrors(opened, options.onError);
+    return reportErrors(newClient, options.onError);
   };
   const client = openClient(failFast);
   return {
@@ -122,7 +122,7 @@ function createCredentialsReader(
   };
 }
 
-const COMMON = {
+const COMMON_OPTIONS = {
   connectTimeout: CONNECT_MS,
   keepAlive: 10_000,
   disconnectTimeout: 500,

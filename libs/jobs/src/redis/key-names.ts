@@ -7,13 +7,13 @@ export const DEFAULT_PREFIX = 'etcd-kloset';
  * script can access several queues. BullMQ receives the result as `prefix`.
  */
 export function bracedPrefix(prefix: string = DEFAULT_PREFIX): string {
-  const bare = /^\{(.*)\}$/.exec(prefix)?.[1] ?? prefix;
-  if (!/^[A-Za-z0-9._-]{1,60}$/.test(bare)) {
+  const barePrefix = /^\{(.*)\}$/.exec(prefix)?.[1] ?? prefix;
+  if (!/^[A-Za-z0-9._-]{1,60}$/.test(barePrefix)) {
     throw new JobsError('redis.bad-url', `The prefix ${JSON.stringify(prefix)} of Redis keys is not valid.`, {
       advice: 'Use letters, digits, dots, dashes and underscores only.',
     });
   }
-  return `{${bare}}`;
+  return `{${barePrefix}}`;
 }
 
 /** All Redis keys other than BullMQ's, in one table to prevent collisions. `prefix` must be in braces. */

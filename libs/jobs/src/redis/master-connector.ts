@@ -38,10 +38,10 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
     #emitError: EmitError = () => undefined;
 
     constructor(options: unknown) {
-      const known = options as RedisOptions;
-      super(known.disconnectTimeout!);
-      this.#options = known;
-      readOnEachConnection(known, { credentials });
+      const redisOptions = options as RedisOptions;
+      super(redisOptions.disconnectTimeout!);
+      this.#options = redisOptions;
+      readOnEachConnection(redisOptions, { credentials });
     }
 
     override connect(emitError: EmitError): Promise<Socket> {
@@ -117,15 +117,15 @@ export function isReadOnly(field: (name: string) => string | undefined): boolean
 }
 
 /**
- * @param given the configured host name, against which the certificate is checked if `to` is an IP address
+ * @param givenHost the configured host name, against which the certificate is checked if `to` is an IP address
  */
 function openSocket(
   to: Address & { readonly family: number | undefined },
-  given: string,
+  givenHost: string,
   tls: (() => RedisTls) | undefined,
 ): Socket {
   if (tls === undefined) return connectPlain(to);
-  const servername = isIP(to.host) === 0 ? to.host : given;
+  const servername = isIP(to.host) === 0 ? to.host : givenHost;
   try {
     return connectTls({ ...to, ...(isIP(servername) === 0 ? { servername } : {}), ...tls() });
   } catch (error) {

@@ -6,7 +6,7 @@ const UNREACHABLE =
   /^(Command timed out|Connection is closed|Stream isn't writeable|Reached the max retries|Socket timeout|Command aborted|connect |read |write |getaddrinfo |LOADING |MASTERDOWN |UNBLOCKED |CLUSTERDOWN |MOVED |ASK |TRYAGAIN |None of startup nodes|All sentinels)|ECONN|EPIPE|ETIMEDOUT|EHOSTUNREACH/;
 const DENIED = /^(WRONGPASS|NOAUTH|NOPERM|ERR invalid password|ERR AUTH)/;
 const READ_ONLY = /(^|[ -])READONLY /;
-const FULL = /^(OOM |MISCONF )|OOM command not allowed|MISCONF /;
+const REDIS_FULL = /^(OOM |MISCONF )|OOM command not allowed|MISCONF /;
 
 /**
  * Converts an ioredis or BullMQ error into a {@link JobsError} if it concerns Redis itself, and returns
@@ -30,7 +30,7 @@ export function toRedisError(error: unknown): JobsError | undefined {
       cause,
     });
   }
-  if (FULL.test(message)) {
+  if (REDIS_FULL.test(message)) {
     return new JobsError('redis.full', 'Redis rejects writes because its memory or disk is full.', {
       advice: 'Give Redis more memory (maxmemory), or check the disk that it writes to.',
       retryable: true,
@@ -74,8 +74,8 @@ function isTlsError(error: unknown): boolean {
  * transaction (`EXECABORT`) has one per command.
  */
 function unwrapFirstError(error: object): unknown {
-  const several = 'previousErrors' in error ? error.previousErrors : 'errors' in error && error.errors;
-  return Array.isArray(several) ? several[0] : error;
+  const nestedErrors = 'previousErrors' in error ? error.previousErrors : 'errors' in error && error.errors;
+  return Array.isArray(nestedErrors) ? nestedErrors[0] : error;
 }
 
 /** Avoids `instanceof Error`, which fails for Node's socket errors inside a test sandbox. */

@@ -81,8 +81,8 @@ async function isConfigAccessible(client: Redis, name: string): Promise<boolean>
   try {
     return (await client.config('GET', name)).length > 0;
   } catch (error) {
-    const known = toRedisError(error);
-    if (known !== undefined && known.code !== 'redis.denied') throw known;
+    const redisError = toRedisError(error);
+    if (redisError !== undefined && redisError.code !== 'redis.denied') throw redisError;
     // The CONFIG command is renamed or denied.
     return false;
   }
@@ -93,8 +93,8 @@ async function readInfo(client: Redis): Promise<string> {
   try {
     return await orRedisError(client.info());
   } catch (error) {
-    const known = toRedisError(error);
-    if (known !== undefined && known.code !== 'redis.denied') throw known;
+    const redisError = toRedisError(error);
+    if (redisError !== undefined && redisError.code !== 'redis.denied') throw redisError;
     return '';
   }
 }

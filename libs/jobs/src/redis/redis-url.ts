@@ -38,20 +38,20 @@ export function parseRedisUrl(text: string): RedisUrl {
   if (!/^rediss?(\+sentinel)?:$/.test(url.protocol))
     throw badUrlError('it does not begin with redis:// or rediss://');
   if (url.hostname === '') throw badUrlError('it has no host');
-  const common = {
+  const sharedFields = {
     isTls: url.protocol.startsWith('rediss'),
     description: `${url.protocol}//${hosts ?? url.host}${url.pathname === '/' ? '' : url.pathname}`,
     credentials: readCredentials(url),
   };
   if (hosts === undefined) {
     if (!/^(\/\d*)?$/.test(url.pathname)) throw badUrlError('its path must be a database number');
-    return common;
+    return sharedFields;
   }
   const [, name, db = '0'] = /^\/([\w.-]+)(?:\/(\d+))?\/?$/.exec(url.pathname) ?? [];
   if (name === undefined)
     throw badUrlError('its path must be the name of the master that the Sentinels monitor');
   return {
-    ...common,
+    ...sharedFields,
     sentinel: { sentinels: hosts.split(',').map(parseSentinelAddress), name, db: Number(db) },
   };
 }
@@ -64,13 +64,13 @@ export function describeRedis(url: string): string {
 /** Sentinels usually have the password of Redis or none, and one without a password accepts any. */
 function readCredentials({ username, password, searchParams }: URL): RedisCredentials {
   // ioredis also takes its options from the query.
-  const read = (encoded: string, parameter: string): string | undefined =>
+  const readCredential = (encoded: string, parameter: string): string | undefined =>
     decode(encoded) || (searchParams.get(parameter) ?? undefined);
   return {
-    username: read(username, 'username'),
-    password: read(password, 'password'),
-    sentinelUsername: read('', 'sentinelUsername'),
-    sentinelPassword: read('', 'sentinelPassword') ?? read(password, 'password'),
+    username: readCredential(username, 'username'),
+    password: readCredential(password, 'password'),
+    sentinelUsername: readCredential('', 'sentinelUsername'),
+    sentinelPassword: readCredential('', 'sentinelPassword') ?? readCredential(password, 'password'),
   };
 }
 
@@ -88,8 +88,8 @@ function parseSentinelAddress(text: string): Address {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? SENTINEL_PORT : Number(port) };
 }
 
-export function badUrlError(why: string): JobsError {
-  return new JobsError('redis.bad-url', `The address of Redis is not valid: ${why}.`, {
+export function badUrlError(reason: string): JobsError {
+  return new JobsError('redis.bad-url', `The address of Redis is not valid: ${reason}.`, {
     advice:
       'Write it as redis://host:6379, as rediss://user:password@host:6379 with TLS, or as redis+sentinel://host1:26379,host2:26379/MASTER with Sentinel.',
   });

@@ -14,8 +14,8 @@ export function toSentinelOptions(
   settings: ConnectionSettings,
 ): Omit<RedisOptions, 'replyMapping'> {
   class Connector extends SentinelConnector {
-    constructor(given: unknown) {
-      const options = given as RedisOptions;
+    constructor(connectorOptions: unknown) {
+      const options = connectorOptions as RedisOptions;
       super(options);
       readOnEachConnection(options, settings);
       // ioredis prints the errors of its connections to Sentinels unless they have a listener.

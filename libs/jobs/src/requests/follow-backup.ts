@@ -71,8 +71,8 @@ export async function* followBackup(
   for await (const entries of readBatches(redis, { from, signal, blockMs: POLL_INTERVAL_MS })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, { types })) continue;
-      const read = readEntry(entry);
-      if ('event' in read) yield* tracker.processEvent(read.event);
+      const parsedEntry = readEntry(entry);
+      if ('event' in parsedEntry) yield* tracker.processEvent(parsedEntry.event);
       if (tracker.ended) return;
     }
     // Read the stream to its end before polling, because its events have more detail.
@@ -129,11 +129,11 @@ export class RequestTracker {
   readonly #request: string;
   #backup: string | undefined;
   /** Backup events, except progress, that arrived before the request's backup id was known. */
-  #kept: CloudEvent[] = [];
-  readonly #seen = new Set<string>();
+  #bufferedEvents: CloudEvent[] = [];
+  readonly #seenIds = new Set<string>();
   #committed: CloudEvent<'backup.committed'> | undefined;
   #sawProofEvent = false;
-  #ended = false;
+  #hasEnded = false;
 
   constructor(request: string) {
     this.#request = request;
@@ -145,16 +145,16 @@ export class RequestTracker {
 
   /** True once the final event has been returned. */
   get ended(): boolean {
-    return this.#ended;
+    return this.#hasEnded;
   }
 
   /** Sets the backup id of the request and returns the buffered events of that backup. */
   setBackup(backup: string): CloudEvent[] {
     if (this.#backup !== undefined) return [];
     this.#backup = backup;
-    const kept = this.#kept;
-    this.#kept = [];
-    return kept.flatMap((event) => this.processEvent(event));
+    const bufferedEvents = this.#bufferedEvents;
+    this.#bufferedEvents = [];
+    return bufferedEvents.flatMap((event) => this.processEvent(event));
   }
 
   /**
@@ -162,7 +162,7 @@ export class RequestTracker {
    * once.
    */
   processEvent(event: CloudEvent): CloudEvent[] {
-    if (this.#ended) return [];
+    if (this.#hasEnded) return [];
     if (isEventOfType(event, 'request.refused'))
       return event.data.request === this.#request ? this.#accept(event) : [];
     if (isEventOfType(event, 'backup.requested')) {
@@ -171,20 +171,20 @@ export class RequestTracker {
     }
     if (!('backup' in event.data)) return [];
     if (this.#backup === undefined) {
-      if (!isEventOfType(event, 'backup.progress')) this.#kept.push(event);
+      if (!isEventOfType(event, 'backup.progress')) this.#bufferedEvents.push(event);
       return [];
     }
     return event.data.backup === this.#backup ? this.#accept(event) : [];
   }
 
   #accept(event: CloudEvent): CloudEvent[] {
-    if (this.#seen.has(event.id)) return [];
+    if (this.#seenIds.has(event.id)) return [];
     // Progress events arrive every second, so their ids are not remembered and duplicates may pass.
-    if (!isEventOfType(event, 'backup.progress')) this.#seen.add(event.id);
+    if (!isEventOfType(event, 'backup.progress')) this.#seenIds.add(event.id);
     if (isEventOfType(event, 'backup.committed')) this.#committed = event;
     if (isEventOfType(event, 'backup.unproven') || isEventOfType(event, 'backup.mismatch'))
       this.#sawProofEvent = true;
-    this.#ended =
+    this.#hasEnded =
       isEventOfType(event, 'request.refused') ||
       isEventOfType(event, 'backup.failed') ||
       this.#isOutcomeKnown();

@@ -61,15 +61,15 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
   it.each([true, false])(
     'fails with a retryable error while Redis is unavailable (failFast: %s)',
     async (failFast) => {
-      const away = connectRedis({ url: 'redis://127.0.0.1:1', failFast });
+      const unreachableRedis = connectRedis({ url: 'redis://127.0.0.1:1', failFast });
       const request = randomUUID();
-      await expect(requestBackup(away, { cluster: 'prod', request })).rejects.toMatchObject({
+      await expect(requestBackup(unreachableRedis, { cluster: 'prod', request })).rejects.toMatchObject({
         code: 'redis.unreachable',
         retryable: true,
         context: { request },
         advice: expect.stringContaining('same request id') as string,
       });
-      await away.close();
+      await unreachableRedis.close();
     },
   );
 

@@ -94,8 +94,8 @@ export async function lookUpRequest(redis: RedisHandle, request: string): Promis
   if (job?.state === 'open') return { is: 'waiting', at: job.timestamp };
   // The state is written before the job completes, so read it again in case that happened between the two
   // reads. If it is still missing, Redis lost its last writes in a crash, including the backup job.
-  const late = await readRequestState(redis, request);
-  return late === undefined ? { is: 'unknown' } : toRequestOutcome(late);
+  const finalState = await readRequestState(redis, request);
+  return finalState === undefined ? { is: 'unknown' } : toRequestOutcome(finalState);
 }
 
 function toRequestOutcome(state: RequestState): RequestOutcome {

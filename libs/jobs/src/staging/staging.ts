@@ -170,8 +170,8 @@ export class Staging {
   /** Returns the stored chunks of an attempt by sequence number. */
   async results(backup: string, attempt: string): Promise<Map<number, ReportedChunk>> {
     const [results, macs] = await Promise.all(
-      ['results', 'macs'].map((what) =>
-        orRedisError(this.#redis.client.hgetall(this.#key(what, backup, attempt))),
+      ['results', 'macs'].map((keyKind) =>
+        orRedisError(this.#redis.client.hgetall(this.#key(keyKind, backup, attempt))),
       ),
     );
     return new Map(
@@ -191,7 +191,7 @@ export class Staging {
     attempt: string,
     signal: AbortSignal,
   ): AsyncGenerator<NumberedChunk, void, undefined> {
-    const [stream, macs] = ['stored', 'macs'].map((what) => this.#key(what, backup, attempt));
+    const [stream, macs] = ['stored', 'macs'].map((keyKind) => this.#key(keyKind, backup, attempt));
     return watchStoredChunks(this.#redis, { stream: stream!, macs: macs! }, signal);
   }
 
@@ -262,9 +262,9 @@ export class Staging {
       if (answer === 'known') return true;
       if (answer === 'wait') return false;
       await this.#writeData(lease, bytes);
-      const arrived = await this.#runScript(ARRIVED, ref.backup, ref.attempt, name, expiryMs);
-      if (arrived === 'superseded') throw supersededError(ref);
-      return arrived === 'ok';
+      const arrivalReply = await this.#runScript(ARRIVED, ref.backup, ref.attempt, name, expiryMs);
+      if (arrivalReply === 'superseded') throw supersededError(ref);
+      return arrivalReply === 'ok';
     };
     const leave = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
     await waitForSpace(reserve, leave, signal, expiryMs);

@@ -55,10 +55,12 @@ async function readNextStoredChunks(
 ): Promise<[string, NumberedChunk][]> {
   try {
     const answer = await client.xread('COUNT', 1000, 'BLOCK', BLOCK_MS, 'STREAMS', stream, since);
-    const stored = (answer?.[0]?.[1] ?? []).map(([id, fields]) => [id, parseStoredEntry(fields)] as const);
-    if (stored.length === 0) return [];
-    const storedMacs = await client.hmget(macs, ...stored.map(([, { sequence }]) => String(sequence)));
-    return stored.map(([id, chunk], at) => [id, { ...chunk, mac: storedMacs[at] ?? undefined }]);
+    const storedEntries = (answer?.[0]?.[1] ?? []).map(
+      ([id, fields]) => [id, parseStoredEntry(fields)] as const,
+    );
+    if (storedEntries.length === 0) return [];
+    const storedMacs = await client.hmget(macs, ...storedEntries.map(([, { sequence }]) => String(sequence)));
+    return storedEntries.map(([id, chunk], at) => [id, { ...chunk, mac: storedMacs[at] ?? undefined }]);
   } catch {
     // The connection reports errors to its own listener. Here a failure only means that nothing was read.
     if (!signal.aborted) await sleep(AFTER_ERROR_MS, undefined, { signal }).catch(() => undefined);

@@ -24,18 +24,18 @@ const MAX_DAYS = 731;
 export async function recordDailySizes(
   { client, prefix }: RedisHandle,
   store: string,
-  { day, ...its }: DailySizes,
+  { day, ...sizes }: DailySizes,
 ): Promise<void> {
   const key = keys.sizes(prefix, store);
-  await orRedisError(client.hset(key, day, JSON.stringify(its)));
+  await orRedisError(client.hset(key, day, JSON.stringify(sizes)));
   const oldest = (await orRedisError(client.hkeys(key))).sort().slice(0, -MAX_DAYS);
   if (oldest.length > 0) await orRedisError(client.hdel(key, ...oldest));
 }
 
 /** Returns the size history, oldest day first. The history starts over if Redis loses its data. */
 export async function dailySizes({ client, prefix }: RedisHandle, store: string): Promise<DailySizes[]> {
-  const noted = Object.entries(await orRedisError(client.hgetall(keys.sizes(prefix, store))));
-  return noted
+  const recordedDays = Object.entries(await orRedisError(client.hgetall(keys.sizes(prefix, store))));
+  return recordedDays
     .flatMap(([day, text]) => {
       const { data } = sizes.safeParse(JSON.parse(text));
       return data === undefined ? [] : [{ day, ...data }];

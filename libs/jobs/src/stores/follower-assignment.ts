@@ -76,9 +76,16 @@ export async function shareClusters(
   { client, prefix }: RedisHandle,
   { follower, clusters, held, takesMore = true, expiryMs }: SharedClusters,
 ): Promise<readonly string[]> {
-  const wanted = new Set(clusters);
-  const kept = held.filter((cluster) => wanted.delete(cluster));
-  const args = [follower, expiryMs, takesMore ? 1 : 0, kept.length, ...kept, ...wanted];
+  const remainingClusters = new Set(clusters);
+  const keptClusters = held.filter((cluster) => remainingClusters.delete(cluster));
+  const args = [
+    follower,
+    expiryMs,
+    takesMore ? 1 : 0,
+    keptClusters.length,
+    ...keptClusters,
+    ...remainingClusters,
+  ];
   return (await runScript(client, SHARE, keys.followers(prefix), args)) as string[];
 }
 

@@ -94,8 +94,8 @@ export async function lastRuns({ client, prefix }: RedisHandle, store: string): 
   const collectByCluster = <Kind extends 'backup' | 'followed' | 'deletion'>(kind: Kind) =>
     new Map(
       [...fields.keys()].flatMap((field) => {
-        const found = field.startsWith(`${kind} `) ? parseRun(kind, field) : undefined;
-        return found === undefined ? [] : [[found.cluster, found] as const];
+        const lastRun = field.startsWith(`${kind} `) ? parseRun(kind, field) : undefined;
+        return lastRun === undefined ? [] : [[lastRun.cluster, lastRun] as const];
       }),
     );
   const failed = { prune: parseRun('failed', 'prune failed'), check: parseRun('failed', 'check failed') };
@@ -151,10 +151,10 @@ export async function recordFailedBackup(
 export async function recordFollowerPosition(
   { client, prefix }: RedisHandle,
   store: string,
-  followed: FollowedCluster,
+  position: FollowedCluster,
 ): Promise<void> {
   const key = keys.kept(prefix, store);
-  await orRedisError(client.hset(key, `followed ${followed.cluster}`, JSON.stringify(followed)));
+  await orRedisError(client.hset(key, `followed ${position.cluster}`, JSON.stringify(position)));
 }
 
 /** Deletes the position of a cluster that no longer has continuous backup. */

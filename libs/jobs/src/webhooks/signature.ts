@@ -44,14 +44,14 @@ export function standardWebhookHeaders(
   timestamp: number,
   body: string | Uint8Array,
 ): Readonly<Record<'webhook-id' | 'webhook-timestamp' | 'webhook-signature', string>> {
-  const signed = id.replaceAll('.', '%2E');
+  const escapedId = id.replaceAll('.', '%2E');
   const signatures = secrets.map((secret) => {
     assertSecret(secret);
-    const hmac = createHmac('sha256', decodeSecret(secret)).update(`${signed}.${timestamp}.`).update(body);
+    const hmac = createHmac('sha256', decodeSecret(secret)).update(`${escapedId}.${timestamp}.`).update(body);
     return `v1,${hmac.digest('base64')}`;
   });
   return {
-    'webhook-id': signed,
+    'webhook-id': escapedId,
     'webhook-timestamp': String(timestamp),
     'webhook-signature': signatures.join(' '),
   };

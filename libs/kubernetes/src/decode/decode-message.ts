@@ -39,8 +39,8 @@ export class MessageDecoder {
     const object: Record<string, Json> = {};
     for (const field of fields) {
       if (field.isGone) continue;
-      const read = values[field.at];
-      const value = read === undefined ? this.#absentFieldValue(field) : read;
+      const decodedValue = values[field.at];
+      const value = decodedValue === undefined ? this.#absentFieldValue(field) : decodedValue;
       if (field.isInline) Object.assign(object, value);
       else if (value !== undefined && !isOmitted(field, value)) object[field.name] = value;
     }
@@ -76,27 +76,29 @@ export class MessageDecoder {
     return list;
   }
 
-  #decodeMapEntry(wire: WireReader, of: string, map: Record<string, Json>): void {
+  #decodeMapEntry(wire: WireReader, typeName: string, map: Record<string, Json>): void {
     const end = wire.readLength() + wire.at;
     let key = '';
     let value: Json | undefined;
     while (wire.at < end) {
       const tag = Number(wire.readInteger());
       if (tag === 0x0a) key = wire.readString();
-      else if (tag >>> 3 === 2) value = this.#decodeValue(wire, of);
+      else if (tag >>> 3 === 2) value = this.#decodeValue(wire, typeName);
       else wire.skip(tag & 7);
     }
-    setField(map, key, value === undefined ? this.#zeroValue(of) : value);
+    setField(map, key, value === undefined ? this.#zeroValue(typeName) : value);
   }
 
   /** Returns Go's zero value for a type. */
-  #zeroValue(of: string): Json {
-    if (of === 'y') return '';
-    return of in ZERO ? ZERO[of]! : this.#decodeMessage(new WireReader(new Uint8Array()), 0, of);
+  #zeroValue(typeName: string): Json {
+    if (typeName === 'y') return '';
+    return typeName in ZERO
+      ? ZERO[typeName]!
+      : this.#decodeMessage(new WireReader(new Uint8Array()), 0, typeName);
   }
 
-  #decodeValue(wire: WireReader, of: string): Json {
-    switch (of) {
+  #decodeValue(wire: WireReader, typeName: string): Json {
+    switch (typeName) {
       case 's':
         return wire.readString();
       case 'i':
@@ -108,11 +110,11 @@ export class MessageDecoder {
       case 'y':
         return wire.readBase64();
       default: {
-        if (of.length > 1) {
+        if (typeName.length > 1) {
           const size = wire.readLength();
-          return this.#decodeMessage(wire, wire.at + size, of);
+          return this.#decodeMessage(wire, wire.at + size, typeName);
         }
-        return this.#decodeCustomJsonType(new WireReader(wire.readBytes()), of);
+        return this.#decodeCustomJsonType(new WireReader(wire.readBytes()), typeName);
       }
     }
   }
@@ -121,7 +123,7 @@ export class MessageDecoder {
    * Decodes the types that have a custom JSON encoding in Go: quantities, IntOrString, raw extensions and
    * times.
    */
-  #decodeCustomJsonType(wire: WireReader, of: string): Json {
+  #decodeCustomJsonType(wire: WireReader, typeName: string): Json {
     let first: number | bigint = 0;
     let second: number | bigint = 0;
     let text = '';
@@ -131,11 +133,12 @@ export class MessageDecoder {
       const tag = Number(wire.readInteger());
       if (tag === 0x08) first = wire.readInteger();
       else if (tag === 0x10) second = wire.readInteger();
-      else if (tag === 0x0a && of === 'r') bytes = wire.readBytes();
-      else if ((tag === 0x0a && of === 'q') || (tag === 0x1a && of === 'o')) text = wire.readString();
+      else if (tag === 0x0a && typeName === 'r') bytes = wire.readBytes();
+      else if ((tag === 0x0a && typeName === 'q') || (tag === 0x1a && typeName === 'o'))
+        text = wire.readString();
       else wire.skip(tag & 7);
     }
-    switch (of) {
+    switch (typeName) {
       case 'q':
         return text === '' ? '0' : text;
       case 'o':
@@ -143,7 +146,7 @@ export class MessageDecoder {
       case 'r':
         return bytes === undefined ? null : this.#decodeRawExtension(bytes);
       default:
-        return isEmpty ? null : formatGoTime(Number(first), of === 'u' ? Number(second) : undefined);
+        return isEmpty ? null : formatGoTime(Number(first), typeName === 'u' ? Number(second) : undefined);
     }
   }
 
@@ -170,8 +173,8 @@ const ZERO: Readonly<Record<string, Json>> = {
   o: 0,
 };
 
-function isNumericType(of: string): boolean {
-  return of === 'i' || of === 'b' || of === 'd';
+function isNumericType(typeName: string): boolean {
+  return typeName === 'i' || typeName === 'b' || typeName === 'd';
 }
 
 function matchesWireType(field: Field, wireType: number): boolean {

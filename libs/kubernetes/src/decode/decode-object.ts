@@ -65,26 +65,26 @@ function parseEnvelope(value: Uint8Array): (ObjectType & { readonly raw: Uint8Ar
   if (!PROTOBUF.equals(value.subarray(0, PROTOBUF.length))) return undefined;
   return undefinedIfMalformed(() => {
     const wire = new WireReader(value.subarray(PROTOBUF.length));
-    const found = { apiVersion: '', kind: '', raw: new Uint8Array() as Uint8Array };
+    const envelope = { apiVersion: '', kind: '', raw: new Uint8Array() as Uint8Array };
     while (wire.at < wire.length) {
       const tag = Number(wire.readInteger());
-      if (tag === 0x0a) Object.assign(found, parseTypeMeta(new WireReader(wire.readBytes())));
-      else if (tag === 0x12) found.raw = wire.readBytes();
+      if (tag === 0x0a) Object.assign(envelope, parseTypeMeta(new WireReader(wire.readBytes())));
+      else if (tag === 0x12) envelope.raw = wire.readBytes();
       else wire.skip(tag & 7);
     }
-    return found.kind === '' ? undefined : found;
+    return envelope.kind === '' ? undefined : envelope;
   });
 }
 
 function parseTypeMeta(wire: WireReader): Partial<ObjectType> {
-  const found: { apiVersion?: string; kind?: string } = {};
+  const objectType: { apiVersion?: string; kind?: string } = {};
   while (wire.at < wire.length) {
     const tag = Number(wire.readInteger());
-    if (tag === 0x0a) found.apiVersion = wire.readString();
-    else if (tag === 0x12) found.kind = wire.readString();
+    if (tag === 0x0a) objectType.apiVersion = wire.readString();
+    else if (tag === 0x12) objectType.kind = wire.readString();
     else wire.skip(tag & 7);
   }
-  return found;
+  return objectType;
 }
 
 function decodeJsonObject(value: Uint8Array): KubernetesObject | undefined {
@@ -95,10 +95,10 @@ function decodeJsonObject(value: Uint8Array): KubernetesObject | undefined {
   return { apiVersion, kind, object: { apiVersion, kind, ...fields }, encoding: 'json', unknownFields: [] };
 }
 
-/** Returns undefined if `read` fails because the bytes are malformed. */
-function undefinedIfMalformed<T>(read: () => T): T | undefined {
+/** Returns undefined if `decode` fails because the bytes are malformed. */
+function undefinedIfMalformed<T>(decode: () => T): T | undefined {
   try {
-    return read();
+    return decode();
   } catch (error) {
     if (error instanceof RangeError || error instanceof SyntaxError || error instanceof TypeError)
       return undefined;

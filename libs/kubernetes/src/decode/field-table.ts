@@ -64,12 +64,13 @@ export function listKindVersions(group: string, kind: string): readonly string[]
 }
 
 export function getMessageType(name: string): MessageType {
-  const known = types.get(name);
-  if (known !== undefined) return known;
+  const cachedType = types.get(name);
+  if (cachedType !== undefined) return cachedType;
   const line = findTableLine(name)!;
-  const own = name.slice(0, name.lastIndexOf('.'));
+  const packageName = name.slice(0, name.lastIndexOf('.'));
   const byNumber = new Map<number, Field>();
-  const fields = line === '' ? [] : line.split(' ').map((text, at) => parseField(text, at, own, byNumber));
+  const fields =
+    line === '' ? [] : line.split(' ').map((text, at) => parseField(text, at, packageName, byNumber));
   const type = {
     fields,
     byNumber,
@@ -85,8 +86,8 @@ export function isCollection({ isList, isMap }: Field): boolean {
 
 const FIELD = /^(\d+)(\w*)([*%?^!~-]*)(?::(.*))?$/;
 
-function parseField(text: string, at: number, own: string, byNumber: Map<number, Field>): Field {
-  const [, number, name, marks, of = 's'] = FIELD.exec(text) as unknown as [
+function parseField(text: string, at: number, packageName: string, byNumber: Map<number, Field>): Field {
+  const [, number, name, marks, typeName = 's'] = FIELD.exec(text) as unknown as [
     string,
     string,
     string,
@@ -96,7 +97,7 @@ function parseField(text: string, at: number, own: string, byNumber: Map<number,
   const field = {
     at,
     name,
-    of: of.startsWith('.') ? own + of : of,
+    of: typeName.startsWith('.') ? packageName + typeName : typeName,
     isList: marks.includes('*'),
     isMap: marks.includes('%'),
     isPointer: marks.includes('?'),

@@ -27,9 +27,9 @@ export class WireReader {
       const byte = this.#readByte();
       high |= BigInt(byte & 0x7f) << shift;
       if (byte >= 0x80) continue;
-      const whole = BigInt.asIntN(64, (high << 49n) | BigInt(low));
-      const number = Number(whole);
-      return Number.isSafeInteger(number) ? number : whole;
+      const fullValue = BigInt.asIntN(64, (high << 49n) | BigInt(low));
+      const number = Number(fullValue);
+      return Number.isSafeInteger(number) ? number : fullValue;
     }
     throw new RangeError('a varint is longer than ten bytes');
   }

@@ -32,9 +32,16 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
       .map((each) => [each.keyPath, each]),
   );
   const afterFirst = prefix.length + first.length + 1;
-  const short = byKeyPath.get(first);
-  if (short !== undefined)
-    return buildObjectKey(prefix, short.group, short.name, key, afterFirst, short.isNamespaced);
+  const resourceOfFirstPart = byKeyPath.get(first);
+  if (resourceOfFirstPart !== undefined)
+    return buildObjectKey(
+      prefix,
+      resourceOfFirstPart.group,
+      resourceOfFirstPart.name,
+      key,
+      afterFirst,
+      resourceOfFirstPart.isNamespaced,
+    );
   const second = readSegment(key, afterFirst);
   const afterSecond = afterFirst + second.length + 1;
   const long = byKeyPath.get(`${first}/${second}`);

@@ -25,12 +25,16 @@ export function resolveObjectName(
 ): readonly string[] {
   const [, type, name = ''] = WORDS.exec(words) ?? [];
   if (type === undefined) throw invalidNameError(`"${words}" is not a valid object name.`);
-  const found = findResources(type.toLowerCase(), [...listBuiltInResources(), ...customResources]);
-  if (found.length === 0) throw invalidNameError(`Kubernetes has no built-in resource "${type}".`);
-  const keys = found.flatMap((resource) => {
-    const below = buildObjectPath(resource, namespace, name);
+  const matchingResources = findResources(type.toLowerCase(), [
+    ...listBuiltInResources(),
+    ...customResources,
+  ]);
+  if (matchingResources.length === 0)
+    throw invalidNameError(`Kubernetes has no built-in resource "${type}".`);
+  const keys = matchingResources.flatMap((resource) => {
+    const objectPath = buildObjectPath(resource, namespace, name);
     return sortPrefixesByLikelihood(resource, prefixes).map(
-      (prefix) => `${prefix}${resource.keyPath}/${below}`,
+      (prefix) => `${prefix}${resource.keyPath}/${objectPath}`,
     );
   });
   return [...new Set(keys)];
@@ -38,16 +42,16 @@ export function resolveObjectName(
 
 const WORDS = /^\s*([A-Za-z][\w.-]*)(?:(?:\/|\s+)([^\s/]*))?\s*$/;
 
-function findResources(type: string, all: readonly Resource[]): readonly Resource[] {
+function findResources(type: string, resources: readonly Resource[]): readonly Resource[] {
   const [word = '', ...parts] = type.split('.');
   // kubectl accepts a version before the group, as in deployments.v1.apps.
   const group = (/^v\d+((alpha|beta)\d+)?$/.test(parts[0] ?? '') ? parts.slice(1) : parts).join('.');
-  const named = all.filter(
+  const matchingResources = resources.filter(
     (each) =>
       (each.name === word || each.otherNames.includes(word)) && (parts.length === 0 || each.group === group),
   );
   // kubectl would choose the first match. An OpenShift resource may be a custom resource in some clusters.
-  const [first] = named;
+  const [first] = matchingResources;
   if (first !== undefined) return isOpenshift(first.group) ? [first, asCustomResource(first)] : [first];
   if (!group.includes('.')) return [];
   const names = [...new Set([word, `${word}s`, `${word}es`, word.replace(/y$/, 'ies')])];

@@ -46,7 +46,7 @@ const KEY_PATHS: Readonly<Record<string, string>> = {
   identities: 'useridentities',
 };
 
-const SHORT: Readonly<Record<string, string>> = {
+const SHORT_NAMES: Readonly<Record<string, string>> = {
   pods: 'po',
   services: 'svc',
   nodes: 'no',
@@ -101,27 +101,30 @@ const IN_JSON: readonly Resource[] = [
   },
 ];
 
-let known: readonly Resource[] | undefined;
+let cachedResources: readonly Resource[] | undefined;
 
 /**
  * Lists the built-in resources of Kubernetes and OpenShift. If several have the same name, the one that
  * kubectl would choose comes first.
  */
 export function listBuiltInResources(): readonly Resource[] {
-  known ??= [...RESOURCES.trim().split('\n').map(parseResourceLine).sort(compareByPrecedence), ...IN_JSON];
-  return known;
+  cachedResources ??= [
+    ...RESOURCES.trim().split('\n').map(parseResourceLine).sort(compareByPrecedence),
+    ...IN_JSON,
+  ];
+  return cachedResources;
 }
 
 function parseResourceLine(line: string): Resource {
   const [path, kind, scope] = line.split(' ') as [string, string, string];
   const [group, name] = path.split('/') as [string, string];
-  const short = SHORT[name];
+  const shortName = SHORT_NAMES[name];
   return {
     group,
     name,
     kind,
     isNamespaced: scope === 'namespace',
-    otherNames: [kind.toLowerCase(), ...(short === undefined ? [] : [short])],
+    otherNames: [kind.toLowerCase(), ...(shortName === undefined ? [] : [shortName])],
     keyPath: KEY_PATHS[name] ?? name,
   };
 }
@@ -160,8 +163,8 @@ let byKind: ReadonlyMap<string, readonly Resource[]> | undefined;
  */
 export function listKeyRoots(kind: string): readonly string[] {
   byKind ??= Map.groupBy(listBuiltInResources(), (resource) => resource.kind);
-  const known = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
-  const parts = [...known, ...(getOwnProperty(UNLISTED, kind) ?? [])];
+  const knownFolders = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
+  const parts = [...knownFolders, ...(getOwnProperty(UNLISTED, kind) ?? [])];
   if (parts.length > 0) return parts;
   // The kind comes from a later release, so its resource name is guessed.
   const name = kind.toLowerCase();
@@ -178,12 +181,12 @@ export function parseCustomResource(definition: JsonObject): Resource | undefine
   const name = getAtPath(definition, 'spec', 'names', 'plural');
   const kind = getAtPath(definition, 'spec', 'names', 'kind');
   if (typeof group !== 'string' || typeof name !== 'string' || typeof kind !== 'string') return undefined;
-  const short = getAtPath(definition, 'spec', 'names', 'shortNames');
+  const shortNames = getAtPath(definition, 'spec', 'names', 'shortNames');
   const singular = getAtPath(definition, 'spec', 'names', 'singular');
   const otherNames = [
     kind.toLowerCase(),
     singular,
-    ...(Array.isArray(short) ? (short as readonly string[]) : []),
+    ...(Array.isArray(shortNames) ? (shortNames as readonly string[]) : []),
   ];
   const versions = getAtPath(definition, 'spec', 'versions');
   return {

@@ -9,19 +9,21 @@ import { getTypeName } from './manifest.ts';
  */
 export function findRecreator(object: JsonObject): string | undefined {
   const type = getTypeName(object);
-  const found =
-    getOwnProperty(ALWAYS, type) ??
+  const recreator =
+    getOwnProperty(ALWAYS_RECREATED, type) ??
     getOwnProperty(SOMETIMES, type)?.(object) ??
     findBootstrapRecreator(object);
   // Custom resources are excluded too, because operators may use them to track what they created outside the
   // cluster.
-  return found ?? (NEVER_RECREATED.has(type) || !isBuiltIn(type) ? undefined : findControllingOwner(object));
+  return (
+    recreator ?? (NEVER_RECREATED.has(type) || !isBuiltIn(type) ? undefined : findControllingOwner(object))
+  );
 }
 
 const KUBELET = 'the kubelet';
 const API_SERVER = 'the API server';
 
-const ALWAYS: Readonly<Record<string, string>> = {
+const ALWAYS_RECREATED: Readonly<Record<string, string>> = {
   Event: 'the source of the event',
   'Event.events.k8s.io': 'the source of the event',
   'Lease.coordination.k8s.io': 'its holder',

@@ -37,10 +37,10 @@ const NOTHING_KNOWN: KnownTypes = { apiServices: new Set(), customResources: [] 
  * and those that would get the object rejected or immediately deleted.
  */
 export function toManifest(
-  stored: JsonObject,
+  storedObject: JsonObject,
   { types = NOTHING_KNOWN, recreate = [] }: ManifestOptions = {},
 ): Manifest {
-  const { object, hasStatus, remark } = toServedVersion(stored, types);
+  const { object, hasStatus, remark } = toServedVersion(storedObject, types);
   const draft = structuredClone(object) as Draft;
   const removed: string[] = [];
   const remarks: string[] = remark === undefined ? [] : [remark];
@@ -72,8 +72,8 @@ const MAX_ANNOTATION_BYTES = 256 * 1024;
 function isTooLargeForApply(manifest: JsonObject): boolean {
   const text = `kubectl.kubernetes.io/last-applied-configuration${toJson(manifest)}"annotations":{},`;
   if (text.length * 6 <= MAX_ANNOTATION_BYTES) return false;
-  const others = getAtPath(manifest, 'metadata', 'annotations');
-  const bytes = Buffer.byteLength(text + (others === undefined ? '' : toJson(others)));
+  const otherAnnotations = getAtPath(manifest, 'metadata', 'annotations');
+  const bytes = Buffer.byteLength(text + (otherAnnotations === undefined ? '' : toJson(otherAnnotations)));
   return bytes + 5 * (text.match(/[<>&]/g)?.length ?? 0) > MAX_ANNOTATION_BYTES;
 }
 
@@ -149,10 +149,10 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
   'Job.batch': cleanJob,
   Secret: cleanSecret,
   ServiceAccount: ({ draft, object }) => {
-    const own = `${getStringAtPath(object, 'metadata', 'name')}-`;
+    const namePrefix = `${getStringAtPath(object, 'metadata', 'name')}-`;
     const isGeneratedPullSecret = (reference: Json): boolean => {
       const name = getStringAtPath(reference, 'name');
-      return name.startsWith(own) && /^dockercfg-[a-z0-9]{5}$/.test(name.slice(own.length));
+      return name.startsWith(namePrefix) && /^dockercfg-[a-z0-9]{5}$/.test(name.slice(namePrefix.length));
     };
     for (const list of ['secrets', 'imagePullSecrets'])
       filterListField(draft, list, (each) => !isGeneratedPullSecret(each));
@@ -301,8 +301,8 @@ function deleteNestedFields(parent: Draft | undefined, name: string, names: read
 function filterListField(parent: Draft, name: string, isKept: (item: Json) => boolean): void {
   const items = parent[name];
   if (!Array.isArray(items)) return;
-  const kept = items.filter(isKept);
-  if (kept.length > 0) parent[name] = kept;
+  const keptItems = items.filter(isKept);
+  if (keptItems.length > 0) parent[name] = keptItems;
   else deleteFields(parent, [name]);
 }
 
@@ -311,5 +311,5 @@ function removeNullTimestamps(json: unknown): void {
   if (typeof json !== 'object' || json === null) return;
   const metadata = getObjectField(json as Draft, 'metadata');
   if (metadata?.['creationTimestamp'] === null) delete metadata['creationTimestamp'];
-  for (const below of Object.values(json)) removeNullTimestamps(below);
+  for (const child of Object.values(json)) removeNullTimestamps(child);
 }

@@ -37,20 +37,20 @@ export function maskSecrets(object: JsonObject): JsonObject {
   const fields = getOwnProperty(SECRET, getTypeName(object));
   if (fields === undefined) return object;
   const place = `${getStringAtPath(object, 'metadata', 'namespace')}/${getStringAtPath(object, 'metadata', 'name')}`;
-  const hidden: Record<string, Json> = { ...object };
+  const maskedObject: Record<string, Json> = { ...object };
   for (const name of fields)
-    if (object[name] !== undefined) hidden[name] = maskValue(object[name], `${place}/${name}`);
+    if (object[name] !== undefined) maskedObject[name] = maskValue(object[name], `${place}/${name}`);
   const annotations = getAtPath(object, 'metadata', 'annotations');
   // This annotation contains a full copy of the object.
   if (isObject(annotations) && annotations[LAST_APPLIED] !== undefined)
-    hidden['metadata'] = {
+    maskedObject['metadata'] = {
       ...(object['metadata'] as JsonObject),
       annotations: {
         ...annotations,
         [LAST_APPLIED]: maskValue(annotations[LAST_APPLIED], `${place}/${LAST_APPLIED}`),
       },
     };
-  return hidden;
+  return maskedObject;
 }
 
 function maskValue(value: Json, place: string): Json {
@@ -60,8 +60,8 @@ function maskValue(value: Json, place: string): Json {
       .update(`${place}\0${toJson(value)}`)
       .digest('hex')
       .slice(0, 12)}`;
-  const hidden: Record<string, Json> = {};
-  for (const [name, below] of Object.entries(value))
-    setField(hidden, name, maskValue(below, `${place}/${name}`));
-  return hidden;
+  const maskedObject: Record<string, Json> = {};
+  for (const [name, child] of Object.entries(value))
+    setField(maskedObject, name, maskValue(child, `${place}/${name}`));
+  return maskedObject;
 }

@@ -48,8 +48,10 @@ function withoutNoisyMetadata(metadata: Json): Json {
   if (!isObject(metadata)) return metadata;
   const { annotations, ...rest } = omitFields(metadata, FIELDS);
   if (!isObject(annotations)) return rest;
-  const left = omitFields(annotations, ANNOTATIONS);
-  return Object.keys(left).length === 0 ? rest : { ...rest, annotations: left };
+  const remainingAnnotations = omitFields(annotations, ANNOTATIONS);
+  return Object.keys(remainingAnnotations).length === 0
+    ? rest
+    : { ...rest, annotations: remainingAnnotations };
 }
 
 function withoutHeartbeats(status: Json): Json {

@@ -29,8 +29,9 @@ export function toServedVersion(
 ): ServedObject {
   const [group, version] = getStringAtPath(object, 'apiVersion').split('/') as [string, string?];
   const kind = getStringAtPath(object, 'kind');
-  const defined = customResources.find((each) => each.group === group && each.kind === kind);
-  if (defined !== undefined && version !== undefined) return convertCustomResource(object, version, defined);
+  const customResource = customResources.find((each) => each.group === group && each.kind === kind);
+  if (customResource !== undefined && version !== undefined)
+    return convertCustomResource(object, version, customResource);
   const hasStatus = isBuiltIn(version === undefined ? kind : `${kind}.${group}`);
   return { hasStatus, ...(version === undefined ? { object } : convertBuiltIn(object, group, apiServices)) };
 }
@@ -41,11 +42,14 @@ function convertCustomResource(
   { versions = [], ...resource }: Resource,
 ): ServedObject {
   const at = versions.findIndex(({ name }) => name === version);
-  const own = versions[at];
-  const served = own?.isServed === true ? own : versions.find((each) => each.isServed && each.isStored);
-  const now = served ?? versions.find(({ isServed }) => isServed);
-  const hasStatus = (now ?? own)?.hasStatus === true;
-  if (now === undefined || now === own) return { object, hasStatus };
+  const storedVersion = versions[at];
+  const servedVersion =
+    storedVersion?.isServed === true
+      ? storedVersion
+      : versions.find((each) => each.isServed && each.isStored);
+  const now = servedVersion ?? versions.find(({ isServed }) => isServed);
+  const hasStatus = (now ?? storedVersion)?.hasStatus === true;
+  if (now === undefined || now === storedVersion) return { object, hasStatus };
   if (resource.isConverted !== true)
     return { object: { ...object, apiVersion: `${resource.group}/${now.name}` }, hasStatus };
   const name = `${resource.name}.${resource.group}`;
@@ -61,7 +65,7 @@ function convertCustomResource(
 }
 
 /** The groups to which the kinds of an old group have moved. */
-const MOVED: Readonly<Record<string, readonly string[]>> = {
+const MOVED_GROUPS: Readonly<Record<string, readonly string[]>> = {
   extensions: ['apps', 'networking.k8s.io', 'policy'],
 };
 
@@ -92,11 +96,11 @@ function convertBuiltIn(
   if (isStable(apiVersion)) return { object };
   if (apiVersion === 'apiregistration.k8s.io/v1beta1')
     return { object: { ...object, apiVersion: 'apiregistration.k8s.io/v1' } };
-  const versions = [...(getOwnProperty(MOVED, group) ?? []), group]
+  const versions = [...(getOwnProperty(MOVED_GROUPS, group) ?? []), group]
     .flatMap((each) => listKindVersions(each, kind))
     .sort((a, b) => getVersionRank(a) - getVersionRank(b));
   const isKnown = apiServices.size > 0;
-  const served = versions.filter((each) =>
+  const servedVersions = versions.filter((each) =>
     isKnown
       ? apiServices.has(each.split('/').reverse().join('.'))
       : isStable(each) || !versions.some(isStable),
@@ -104,15 +108,15 @@ function convertBuiltIn(
   const isSurelyStable =
     !isKnown ||
     Object.entries(STABLE_WITH).some(([service, kinds]) => apiServices.has(service) && kinds.includes(kind));
-  if (!isSurelyStable && served.includes(apiVersion)) return { object };
-  for (const each of isSurelyStable ? served : served.toReversed()) {
+  if (!isSurelyStable && servedVersions.includes(apiVersion)) return { object };
+  for (const each of isSurelyStable ? servedVersions : servedVersions.toReversed()) {
     if (each === apiVersion) return { object };
     const changed = (isStable(each) ? getOwnProperty(CONVERSIONS, kind)?.(object) : undefined) ?? object;
     const { apiVersion: _, kind: __, status: ___, ...fields } = changed;
     if (matchesMessageType(fields, findMessageTypeName(each, kind)!))
       return { object: { ...changed, apiVersion: each } };
   }
-  const [newest] = served;
+  const [newest] = servedVersions;
   if (newest === undefined && !isKnown) return { object };
   return {
     object,
@@ -137,11 +141,11 @@ function getVersionRank(apiVersion: string): number {
 function matchesMessageType(json: Json, typeName: string): boolean {
   const { fields, isWrapper } = getMessageType(typeName);
   if (isWrapper) return valueMatchesField(json, fields[0]!);
-  const known = new Map(listJsonFields(fields).map((field) => [field.name, field]));
+  const fieldsByName = new Map(listJsonFields(fields).map((field) => [field.name, field]));
   return (
     isObject(json) &&
     Object.entries(json).every(([name, value]) => {
-      const field = known.get(name);
+      const field = fieldsByName.get(name);
       return field !== undefined && valueMatchesField(value, field);
     })
   );

@@ -16,23 +16,23 @@ export interface ApiKeys {
 const LONGEST_TOKEN = 256;
 
 export function createApiKeyAuthenticator(configs: readonly ApiKeyConfig[]): ApiKeys {
-  const known = configs.map(({ hash, clusters, ...key }) => ({
+  const knownKeys = configs.map(({ hash, clusters, ...key }) => ({
     hash: Buffer.from(hash),
     principal: { ...key, clusters } satisfies Principal,
   }));
   return {
-    size: known.length,
+    size: knownKeys.length,
     authenticate(token) {
       if (token.length > LONGEST_TOKEN) return undefined;
-      const given = Buffer.from(hashApiKey(token));
-      let found: Principal | undefined;
+      const givenHash = Buffer.from(hashApiKey(token));
+      let foundPrincipal: Principal | undefined;
       // Compare all hashes in constant time, so that timing does not reveal a near match.
-      for (const { hash, principal } of known) {
-        if (hash.length === given.length && timingSafeEqual(hash, given)) found = principal;
+      for (const { hash, principal } of knownKeys) {
+        if (hash.length === givenHash.length && timingSafeEqual(hash, givenHash)) foundPrincipal = principal;
       }
-      return found;
+      return foundPrincipal;
     },
-    withHash: (wanted) => known.find(({ hash }) => hash.toString() === wanted)?.principal,
+    withHash: (requestedHash) => knownKeys.find(({ hash }) => hash.toString() === requestedHash)?.principal,
   };
 }
 

@@ -5,7 +5,7 @@ export type Labels = Readonly<Record<string, string>>;
 
 /** Whether one of the principal's roles includes this role. */
 export function hasRole(principal: Principal, role: Role): boolean {
-  return listRoles(principal).some((own) => INCLUDED_ROLES[own].includes(role));
+  return listRoles(principal).some((ownRole) => INCLUDED_ROLES[ownRole].includes(role));
 }
 
 /** Whether the principal's label selector matches a cluster with these labels. */
@@ -13,9 +13,9 @@ export function maySeeCluster(principal: Principal, labels: Labels): boolean {
   return hasLabels(labels, principal.clusters);
 }
 
-/** Whether `labels` has all of `wanted`; true when nothing is wanted. */
-export function hasLabels(labels: Labels, wanted: Labels | undefined): boolean {
-  return Object.entries(wanted ?? {}).every(
+/** Whether `labels` has all of `requiredLabels`; true when nothing is wanted. */
+export function hasLabels(labels: Labels, requiredLabels: Labels | undefined): boolean {
+  return Object.entries(requiredLabels ?? {}).every(
     ([key, value]) => Object.hasOwn(labels, key) && labels[key] === value,
   );
 }

@@ -16,9 +16,12 @@ export interface FileNames {
   hide<Value>(value: Value): Value;
 }
 
-type Named = Pick<Configuration, 'api' | 'clusters' | 'definitions' | 'secrets' | 'stores' | 'webhooks'>;
+type SectionsWithSecrets = Pick<
+  Configuration,
+  'api' | 'clusters' | 'definitions' | 'secrets' | 'stores' | 'webhooks'
+>;
 
-export function createSecretPathRedactor(config: Named): FileNames {
+export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames {
   // A reload replaces all sections that can change at once.
   const current = rebuildOnChange(
     () => config.clusters,
@@ -30,7 +33,7 @@ export function createSecretPathRedactor(config: Named): FileNames {
   };
 }
 
-function buildSecretPathRedactor(config: Named): FileNames {
+function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
   const settings = new Map(
     listSecretFiles(config).flatMap(([key, file]) => (file === undefined ? [] : [[file, key]])),
   );
@@ -64,7 +67,7 @@ function listSecretFiles({
   definitions,
   stores,
   webhooks,
-}: Named): (readonly [string, string | undefined])[] {
+}: SectionsWithSecrets): (readonly [string, string | undefined])[] {
   return [
     ...Object.values(clusters).flatMap(({ name, tls, auth, attach = [] }) => [
       ...listSectionFiles(`clusters.${name}`, {

@@ -26,29 +26,29 @@ interface AssembleOptions {
  * and fills in dependent defaults.
  */
 export function assembleConfiguration(
-  given: FileConfiguration,
+  fileConfig: FileConfiguration,
   { file, folder, redis, unknownVariables, tolerated }: AssembleOptions,
 ): Configuration {
   const toAbsolutePath = (each: string): string => path.resolve(folder, each);
-  const { definitions, controller } = given;
-  const { keeper: formerMaintenance, ...workers } = given.workers;
+  const { definitions, controller } = fileConfig;
+  const { keeper: formerMaintenance, ...workers } = fileConfig.workers;
   return {
-    ...given,
+    ...fileConfig,
     file,
     isFileEmpty: false,
     unknownVariables,
     tolerated,
     redis: {
       ...redis,
-      prefix: given.redis.prefix,
-      allowNoPersistence: given.redis.allowNoPersistence,
-      tls: mapIfDefined(given.redis.tls, (tls) => resolveTlsPaths(tls, toAbsolutePath)),
+      prefix: fileConfig.redis.prefix,
+      allowNoPersistence: fileConfig.redis.allowNoPersistence,
+      tls: mapIfDefined(fileConfig.redis.tls, (tls) => resolveTlsPaths(tls, toAbsolutePath)),
     },
-    stores: mapEntries(given.stores, (name, store) => toStoreConfig(name, store, toAbsolutePath)),
-    clusters: mapEntries(given.clusters, (name, cluster) =>
+    stores: mapEntries(fileConfig.stores, (name, store) => toStoreConfig(name, store, toAbsolutePath)),
+    clusters: mapEntries(fileConfig.clusters, (name, cluster) =>
       toClusterDefinition(name, cluster, toAbsolutePath),
     ),
-    limits: resolveLimits(given.limits, Object.keys(given.stores).length, toAbsolutePath),
+    limits: resolveLimits(fileConfig.limits, Object.keys(fileConfig.stores).length, toAbsolutePath),
     workers: {
       ...workers,
       chunk: { concurrency: workers.chunk.concurrency ?? availableParallelism() },
@@ -60,13 +60,13 @@ export function assembleConfiguration(
       },
     },
     api: {
-      ...given.api,
-      openid: mapIfDefined(given.api.openid, (openid) => ({
+      ...fileConfig.api,
+      openid: mapIfDefined(fileConfig.api.openid, (openid) => ({
         ...openid,
         clientSecretFile: mapIfDefined(openid.clientSecretFile, toAbsolutePath),
       })),
     },
-    webhooks: given.webhooks.map((webhook) => ({
+    webhooks: fileConfig.webhooks.map((webhook) => ({
       ...webhook,
       urlFile: mapIfDefined(webhook.urlFile, toAbsolutePath),
       secretFile: mapIfDefined(webhook.secretFile, toAbsolutePath),
@@ -78,7 +78,7 @@ export function assembleConfiguration(
       })),
       caFile: mapIfDefined(webhook.caFile, toAbsolutePath),
     })),
-    secrets: { folder: toAbsolutePath(given.secrets.folder) },
+    secrets: { folder: toAbsolutePath(fileConfig.secrets.folder) },
     definitions: {
       signingKeyFile: mapIfDefined(definitions.signingKeyFile, toAbsolutePath),
       publicKeyFile: mapIfDefined(definitions.publicKeyFile, toAbsolutePath),
@@ -128,8 +128,8 @@ function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): St
 /**
  * A policy that would keep nothing is replaced with one that keeps everything. See `Configuration.tolerated`.
  */
-function toRulesOrKeepAll(given: RetentionInFile): RetentionRules {
-  const rules = toRetentionRules(given);
+function toRulesOrKeepAll(retention: RetentionInFile): RetentionRules {
+  const rules = toRetentionRules(retention);
   return keepsNothing(rules) ? { last: -1 } : rules;
 }
 
@@ -140,10 +140,10 @@ export function toRetentionRules({
   keepWeekly: weekly,
   keepMonthly: monthly,
   keepYearly: yearly,
-  keepWithin: within,
+  keepWithin,
   timeZone,
 }: RetentionInFile): RetentionRules {
-  return { last, hourly, daily, weekly, monthly, yearly, within, timeZone };
+  return { last, hourly, daily, weekly, monthly, yearly, within: keepWithin, timeZone };
 }
 
 function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, absolute: Absolute): StoreConfig['s3'] {
@@ -169,7 +169,7 @@ function withCredentialParameters(
   { sftp = {}, azblob = {} }: Pick<StoreInFile, 'sftp' | 'azblob'>,
   absolute: Absolute,
 ): string {
-  const given = {
+  const credentialParameters = {
     identity: mapIfDefined(sftp.identityFile, absolute),
     'passphrase-file': mapIfDefined(sftp.passphraseFile, absolute),
     'password-file': mapIfDefined(sftp.passwordFile, absolute),
@@ -179,7 +179,7 @@ function withCredentialParameters(
     'sas-token-file': mapIfDefined(azblob.sasTokenFile, absolute),
     'connection-string-file': mapIfDefined(azblob.connectionStringFile, absolute),
   };
-  const parameters = Object.entries(given).flatMap(([name, value]) =>
+  const parameters = Object.entries(credentialParameters).flatMap(([name, value]) =>
     value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
   );
   if (parameters.length === 0) return url;
@@ -263,12 +263,12 @@ function resolveLimits(
  * nothing.
  */
 function mapEntries<From, To>(
-  given: Readonly<Record<string, From>>,
+  record: Readonly<Record<string, From>>,
   make: (name: string, from: From) => To,
 ): Readonly<Record<string, To>> {
-  const all = Object.create(null) as Record<string, To>;
-  for (const [name, each] of Object.entries(given)) all[name] = make(name, each);
-  return all;
+  const mappedRecord = Object.create(null) as Record<string, To>;
+  for (const [name, each] of Object.entries(record)) mappedRecord[name] = make(name, each);
+  return mappedRecord;
 }
 
 function mapIfDefined<From, To>(value: From | undefined, make: (value: From) => To): To | undefined {

@@ -16,55 +16,58 @@ import { listRoles } from './principal.ts';
 export type ValidSections = Partial<FileConfiguration>;
 
 /** Raw entries, whether valid or not. */
-type Written = Readonly<Record<string, unknown>>;
+type RawEntries = Readonly<Record<string, unknown>>;
 
 interface AcrossOptions {
   /** Where relative paths start. */
   readonly folder: string;
-  readonly stores: Written;
-  readonly clusters: Written;
+  readonly stores: RawEntries;
+  readonly clusters: RawEntries;
 }
 
 /** Finds conflicts between settings that are each valid alone. */
 export function checkConsistency(
-  sound: ValidSections,
+  validSections: ValidSections,
   { folder, stores, clusters }: AcrossOptions,
 ): Finding[] {
   const storeNames = Object.keys(stores);
   return [
-    ...checkRedis(sound),
-    ...checkStores(sound),
-    ...checkStoreCredentials(sound),
-    ...checkReplication(sound, storeNames),
-    ...checkSourcesNotInColdStorage(sound),
+    ...checkRedis(validSections),
+    ...checkStores(validSections),
+    ...checkStoreCredentials(validSections),
+    ...checkReplication(validSections, storeNames),
+    ...checkSourcesNotInColdStorage(validSections),
     ...checkClusterStores(clusters, storeNames),
-    ...checkClusters(sound),
-    ...checkLimits(sound, storeNames.length),
-    ...checkWorkers(sound, storeNames),
-    ...checkFormerNames(sound),
-    ...checkRequiredStores(sound, storeNames),
-    ...checkDuplicateNames(sound),
-    ...checkWebhooks(sound),
-    ...checkReaderRestrictions(sound),
-    ...checkOpenId(sound),
-    ...checkSecretsOutsideSharedFolder(sound, folder),
-    ...checkControllerRules(sound),
+    ...checkClusters(validSections),
+    ...checkLimits(validSections, storeNames.length),
+    ...checkWorkers(validSections, storeNames),
+    ...checkFormerNames(validSections),
+    ...checkRequiredStores(validSections, storeNames),
+    ...checkDuplicateNames(validSections),
+    ...checkWebhooks(validSections),
+    ...checkReaderRestrictions(validSections),
+    ...checkOpenId(validSections),
+    ...checkSecretsOutsideSharedFolder(validSections, folder),
+    ...checkControllerRules(validSections),
   ];
 }
 
 function checkRedis({ redis }: ValidSections): Finding[] {
   if (redis === undefined) return [];
   const { tls, url, urlFile } = redis;
-  const found = checkCertificateKeyPair(['redis', 'tls'], tls);
+  const findings = checkCertificateKeyPair(['redis', 'tls'], tls);
   if (url !== undefined && urlFile !== undefined)
-    found.push({ path: ['redis', 'urlFile'], message: 'conflicts with redis.url: give only one of them.' });
+    findings.push({
+      path: ['redis', 'urlFile'],
+      message: 'conflicts with redis.url: give only one of them.',
+    });
   // A URL from urlFile is checked when the file is read.
   if (tls !== undefined && urlFile === undefined && !/^rediss[:+]/i.test(url ?? ''))
-    found.push({
+    findings.push({
       path: ['redis', 'tls'],
       message: 'applies only to a Redis URL that begins with rediss://.',
     });
-  return found;
+  return findings;
 }
 
 function checkCertificateKeyPair(
@@ -77,16 +80,16 @@ function checkCertificateKeyPair(
 }
 
 function checkStores({ stores = {} }: ValidSections): Finding[] {
-  const seen = new Map<string, string>();
+  const storeByUrl = new Map<string, string>();
   return Object.entries(stores).flatMap(([name, { url }]) => {
-    const other = seen.get(url);
-    if (other === undefined) seen.set(url, name);
-    return other === undefined
+    const otherStore = storeByUrl.get(url);
+    if (otherStore === undefined) storeByUrl.set(url, name);
+    return otherStore === undefined
       ? []
       : [
           {
             path: ['stores', name, 'url'],
-            message: `is also the URL of the store ${other}: configure each store once.`,
+            message: `is also the URL of the store ${otherStore}: configure each store once.`,
           },
         ];
   });
@@ -97,36 +100,36 @@ const S3_KEYS = ['accessKeyId', 'secretAccessKey'] as const;
 function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
   return Object.entries(stores).flatMap(([name, { url, s3, sftp, azblob }]) => {
     const settingPath = (...keys: string[]) => ['stores', name, ...keys];
-    const found: Finding[] = [];
+    const findings: Finding[] = [];
     for (const [kind, section] of Object.entries({ s3, sftp, azblob })) {
       if (section !== undefined && detectStoreKind(url) !== kind)
-        found.push({
+        findings.push({
           path: settingPath(kind),
           message: `applies only to a store whose URL begins with ${kind}://.`,
         });
     }
     if (azblob !== undefined && Object.keys(azblob).length !== 1) {
-      found.push({
+      findings.push({
         path: settingPath('azblob'),
         message: 'needs one of accountKeyFile, sasTokenFile and connectionStringFile.',
       });
     }
-    if (s3 === undefined) return found;
+    if (s3 === undefined) return findings;
     const files = S3_KEYS.filter((key) => s3[`${key}File`] !== undefined).length;
     const variables = S3_KEYS.filter((key) => s3[`${key}Env`] !== undefined).length;
     if (!(files === 2 && variables === 0) && !(files === 0 && variables === 2)) {
-      found.push({
+      findings.push({
         path: settingPath('s3'),
         message: 'needs accessKeyIdFile and secretAccessKeyFile, or accessKeyIdEnv and secretAccessKeyEnv.',
       });
     } else if ((files === 2 ? s3.sessionTokenEnv : s3.sessionTokenFile) !== undefined) {
-      found.push({
+      findings.push({
         path: settingPath('s3'),
         message:
           'mixes files and environment variables: give the keys and the session token in the same way.',
       });
     }
-    return found;
+    return findings;
   });
 }
 
@@ -164,7 +167,7 @@ function checkSourcesNotInColdStorage({ stores = {} }: ValidSections): Finding[]
   });
 }
 
-function checkClusterStores(clusters: Written, stores: readonly string[]): Finding[] {
+function checkClusterStores(clusters: RawEntries, stores: readonly string[]): Finding[] {
   return Object.entries(clusters).flatMap(([name, cluster]) => {
     const store =
       typeof cluster === 'object' && cluster !== null && 'store' in cluster ? cluster.store : undefined;
@@ -178,16 +181,16 @@ function checkClusters({ clusters = {} }: ValidSections): Finding[] {
   return Object.entries(clusters).flatMap(([name, cluster]) => {
     const settingPath = (...keys: string[]) => ['clusters', name, ...keys];
     const { tls, auth, proof, requireProof, fullEvery } = cluster;
-    const found = checkCertificateKeyPair(settingPath('tls'), tls);
+    const findings = checkCertificateKeyPair(settingPath('tls'), tls);
     if (auth !== undefined && (auth.passwordFile === undefined) === (auth.passwordEnv === undefined)) {
-      found.push({ path: settingPath('auth'), message: 'needs one of passwordFile and passwordEnv.' });
+      findings.push({ path: settingPath('auth'), message: 'needs one of passwordFile and passwordEnv.' });
     }
     if (requireProof && proof === 'none') {
-      found.push({ path: settingPath('requireProof'), message: 'cannot be combined with proof: none.' });
+      findings.push({ path: settingPath('requireProof'), message: 'cannot be combined with proof: none.' });
     }
     if (fullEvery !== undefined && proof !== 'all')
-      found.push({ path: settingPath('fullEvery'), message: NEEDS_PROOF });
-    return found;
+      findings.push({ path: settingPath('fullEvery'), message: NEEDS_PROOF });
+    return findings;
   });
 }
 
@@ -199,21 +202,21 @@ export function checkRetention({
   stores = {},
   clusters = {},
 }: ValidSections): (Finding & { readonly isTolerated: boolean })[] {
-  const all: [Finding['path'], RetentionInFile | undefined][] = [
-    ...Object.entries(stores).flatMap(([name, { retention, retentionFor = [] }]): typeof all => [
+  const policies: [Finding['path'], RetentionInFile | undefined][] = [
+    ...Object.entries(stores).flatMap(([name, { retention, retentionFor = [] }]): typeof policies => [
       [['stores', name, 'retention'], retention],
-      ...retentionFor.map(({ labels: _, ...rules }, index): (typeof all)[number] => [
+      ...retentionFor.map(({ labels: _, ...rules }, index): (typeof policies)[number] => [
         ['stores', name, 'retentionFor', index],
         rules,
       ]),
     ]),
-    ...Object.entries(clusters).map(([name, { retention }]): (typeof all)[number] => [
+    ...Object.entries(clusters).map(([name, { retention }]): (typeof policies)[number] => [
       ['clusters', name, 'retention'],
       retention,
     ]),
   ];
   const message = 'keeps nothing. Add a rule such as keepDaily: 7, or omit it to keep everything.';
-  return all.flatMap(([path, rules]) =>
+  return policies.flatMap(([path, rules]) =>
     rules === undefined || !keepsNothing(toRetentionRules(rules))
       ? []
       : [{ path, message, isTolerated: rules.keepWithin !== undefined }],
@@ -223,38 +226,38 @@ export function checkRetention({
 function checkLimits({ limits }: ValidSections, count: number): Finding[] {
   if (limits === undefined) return [];
   const { stagingBytes: total, stagingBytesPerStore: perStore, stagingBytesPerBackup: perBackup } = limits;
-  const found: Finding[] = [];
+  const findings: Finding[] = [];
   const exceedsLimitFinding = (key: string, than: string): Finding => ({
     path: ['limits', key],
     message: `is more than ${than}: the limit per backup must not exceed the limit per store, and neither may exceed the total.`,
   });
   if (perStore !== undefined && perStore > total)
-    found.push(exceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
+    findings.push(exceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
   if (perBackup !== undefined && perBackup > total)
-    found.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytes'));
+    findings.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytes'));
   else if (perBackup !== undefined && perStore !== undefined && perBackup > perStore) {
-    found.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
+    findings.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
   }
   const share = Math.floor(total / Math.max(1, count));
-  const least = perBackup ?? LEAST_SHARE;
+  const minShare = perBackup ?? LEAST_SHARE;
   if (perStore === undefined && perBackup !== undefined && perBackup <= total && perBackup > share) {
-    found.push({
+    findings.push({
       path: ['limits', 'stagingBytesPerBackup'],
-      message: `is more than limits.stagingBytes divided by the ${count} stores: raise limits.stagingBytes to ${formatMebibytes(least * count)}, or set limits.stagingBytesPerStore.`,
+      message: `is more than limits.stagingBytes divided by the ${count} stores: raise limits.stagingBytes to ${formatMebibytes(minShare * count)}, or set limits.stagingBytesPerStore.`,
     });
   } else if (perStore === undefined && share < LEAST_SHARE) {
-    found.push({
+    findings.push({
       path: ['limits', 'stagingBytes'],
       message: `is too little for ${count} stores, each of which needs 32MiB: raise it to ${formatMebibytes(LEAST_SHARE * count)}, or set limits.stagingBytesPerStore.`,
     });
   }
   if (limits.stagingExpiry <= limits.storeOutage) {
-    found.push({
+    findings.push({
       path: ['limits', 'stagingExpiry'],
       message: 'is not longer than limits.storeOutage: staged chunks would expire during a store outage.',
     });
   }
-  return found;
+  return findings;
 }
 
 const LEAST_SHARE = 32 * 2 ** 20;
@@ -296,10 +299,10 @@ function checkFormerNames({ workers, stores = {} }: ValidSections): Finding[] {
  * have its own file.
  */
 function checkControllerRules({ controller }: ValidSections): Finding[] {
-  const known = Object.keys(controller?.clusters ?? {});
+  const knownClusters = Object.keys(controller?.clusters ?? {});
   return (controller?.rules ?? []).flatMap(({ clusters = [] }, rule) =>
     clusters.flatMap((cluster, index) =>
-      known.includes(cluster)
+      knownClusters.includes(cluster)
         ? []
         : [
             {
@@ -355,8 +358,8 @@ function checkReaderRestrictions({ api }: ValidSections): Finding[] {
     [['api', 'keys'], api?.keys],
     [['api', 'openid', 'groups'], api?.openid?.groups],
   ] as const;
-  return lists.flatMap(([path, all = []]) =>
-    all.flatMap((entry, index) => {
+  return lists.flatMap(([path, entries = []]) =>
+    entries.flatMap((entry, index) => {
       const roles = listRoles(entry);
       const createFinding = (name: string, message: string): Finding[] => [
         { path: [...path, index, name], message },
@@ -441,10 +444,10 @@ function listCredentialFiles(kind: 's3' | 'sftp' | 'azblob', section: object): [
   );
 }
 
-function describeUnknownStore(names: readonly string[], given: string): string {
+function describeUnknownStore(names: readonly string[], givenName: string): string {
   if (names.length === 0)
     return 'names a store, but no stores are configured: add the store to the stores section.';
-  const suggestion = suggestClosestName(given, names);
+  const suggestion = suggestClosestName(givenName, names);
   return suggestion === undefined
     ? `is not a configured store; the stores are ${names.join(', ')}.`
     : `is not a configured store. Did you mean ${suggestion}?`;

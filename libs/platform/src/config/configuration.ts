@@ -6,8 +6,8 @@ import { type ClusterDefinition } from './cluster-definition.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 
 /** A deeply read-only type. */
-type Given<T> = T extends object ? { readonly [Key in keyof T]: Given<T[Key]> } : T;
-type File = Given<FileConfiguration>;
+type DeepGiven<T> = T extends object ? { readonly [Key in keyof T]: DeepGiven<T[Key]> } : T;
+type File = DeepGiven<FileConfiguration>;
 
 /**
  * The validated configuration with all defaults filled in. `schema/` declares the type, default and

@@ -19,11 +19,11 @@ export interface JsonSchema {
   readonly maximum?: number;
 }
 
-let made: JsonSchema | undefined;
+let cachedSchema: JsonSchema | undefined;
 
 /** The JSON Schema (2020-12) of the configuration file, for editors; published as docs/etcd-kloset.schema.json. */
 export function configurationJsonSchema(): JsonSchema {
-  return (made ??= {
+  return (cachedSchema ??= {
     ...z.toJSONSchema(fileSchema, { io: 'input' }),
     title: 'etcd-kloset.yaml',
     description: 'The configuration of the services of etcd-kloset.',

@@ -85,15 +85,15 @@ function getFixedPart(config: Configuration, key: keyof Configuration): unknown 
     : config[key];
 }
 
-/** A getter that calls `build` again only when the result of `read` is another object. */
+/** A getter that calls `build` again only when the result of `readInput` is another object. */
 export function rebuildOnChange<Input, Output>(
-  read: () => Input,
+  readInput: () => Input,
   build: (input: Input) => Output,
 ): () => Output {
-  let input = read();
+  let input = readInput();
   let output = build(input);
   return () => {
-    if (read() !== input) output = build((input = read()));
+    if (readInput() !== input) output = build((input = readInput()));
     return output;
   };
 }

@@ -37,21 +37,24 @@ export function loadConfiguration(
   file: string | undefined,
   environment: Environment = process.env,
 ): Configuration {
-  const named = withoutLineEnding(environment['ETCD_KLOSET_CONFIG'] ?? '');
-  const found = file ?? (named === '' ? undefined : named) ?? USUAL_FILES.find((each) => existsSync(each));
-  if (found === undefined) return configurationFrom({}, { environment });
-  const full = path.resolve(found);
-  const text = readConfigurationText(full);
+  const fileFromEnvironment = withoutLineEnding(environment['ETCD_KLOSET_CONFIG'] ?? '');
+  const chosenFile =
+    file ??
+    (fileFromEnvironment === '' ? undefined : fileFromEnvironment) ??
+    USUAL_FILES.find((each) => existsSync(each));
+  if (chosenFile === undefined) return configurationFrom({}, { environment });
+  const absolutePath = path.resolve(chosenFile);
+  const text = readConfigurationText(absolutePath);
   const source = parseYamlSource(text, createVariableLookup(environment));
   if (source.unreadable.length > 0)
-    throw invalidConfigurationError(full, [...source.unreadable, ...source.variables]);
+    throw invalidConfigurationError(absolutePath, [...source.unreadable, ...source.variables]);
   const config = validateAndAssemble(source.value ?? {}, {
     environment,
-    folder: path.dirname(full),
-    file: full,
+    folder: path.dirname(absolutePath),
+    file: absolutePath,
     source,
   });
-  return { ...config, isFileEmpty: text.trim() === '' && statSync(full).isFile() };
+  return { ...config, isFileEmpty: text.trim() === '' && statSync(absolutePath).isFile() };
 }
 
 interface ConfigurationFromOptions {
@@ -88,11 +91,11 @@ function validateAndAssemble(
   const settings = listEnvironmentSettings(schema);
   const { value, setBy } = withEnvironmentOverrides(withoutEmptySections(input), settings, environment);
   const parsed = fileSchema.safeParse(value);
-  const sound = parseValidSections(value);
-  const retention = checkRetention(sound);
+  const validSections = parseValidSections(value);
+  const retention = checkRetention(validSections);
   const findings: Finding[] = [
     ...toFindings(parsed.error?.issues ?? [], value, (at) => knownKeys(schema, at)),
-    ...checkConsistency(sound, {
+    ...checkConsistency(validSections, {
       folder,
       stores: getSection(value, 'stores'),
       clusters: getSection(value, 'clusters'),
@@ -166,20 +169,20 @@ function withoutEmptySections(input: object): Record<string, unknown> {
 }
 
 function parseValidSections(value: Readonly<Record<string, unknown>>): ValidSections {
-  const sound: Record<string, unknown> = {};
+  const validSections: Record<string, unknown> = {};
   for (const [name, schema] of Object.entries(sections)) {
     const parsed = schema.safeParse(value[name] ?? (name === 'webhooks' ? [] : {}));
-    if (parsed.success) sound[name] = parsed.data;
+    if (parsed.success) validSections[name] = parsed.data;
   }
   // Validate entries separately, so that one invalid entry does not hide the errors of another.
   for (const name of ['stores', 'clusters'] as const) {
-    sound[name] = Object.fromEntries(
+    validSections[name] = Object.fromEntries(
       Object.entries(getSection(value, name)).flatMap(([key, each]) =>
         Object.entries(sections[name].safeParse({ [key]: each }).data ?? {}),
       ),
     );
   }
-  return sound;
+  return validSections;
 }
 
 function getSection(

@@ -96,16 +96,17 @@ export function listKeyRows(schema: JsonSchema, path: string, isRequired = false
 function describeType(schema: JsonSchema): string {
   if (schema.items !== undefined) return `list of: ${describeType(schema.items)}`;
   if (schema.additionalProperties !== undefined) return 'map of text';
-  const own = schema.anyOf?.[0] ?? schema;
-  if (own.enum !== undefined) {
-    return own.enum.includes('backup.started')
+  const primarySchema = schema.anyOf?.[0] ?? schema;
+  if (primarySchema.enum !== undefined) {
+    return primarySchema.enum.includes('backup.started')
       ? 'name of an event'
-      : own.enum.map((each) => `\`${String(each)}\``).join(', ');
+      : primarySchema.enum.map((each) => `\`${String(each)}\``).join(', ');
   }
-  if (own.type === 'integer') return `${own.minimum ?? ''}–${own.maximum ?? ''}`;
-  if (own.type === 'boolean') return '`true`, `false`';
-  if (own.pattern?.includes('MiB') === true) return 'size';
-  return own.pattern?.includes('ms') === true ? 'duration' : 'text';
+  if (primarySchema.type === 'integer')
+    return `${primarySchema.minimum ?? ''}–${primarySchema.maximum ?? ''}`;
+  if (primarySchema.type === 'boolean') return '`true`, `false`';
+  if (primarySchema.pattern?.includes('MiB') === true) return 'size';
+  return primarySchema.pattern?.includes('ms') === true ? 'duration' : 'text';
 }
 
 function describeDefault({ default: fallback }: JsonSchema): string {

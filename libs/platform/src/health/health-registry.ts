@@ -55,8 +55,8 @@ function register(checks: Map<string, Registered>, name: string, check: Register
 async function buildReport(checks: ReadonlyMap<string, Registered>): Promise<HealthReport> {
   const reports = await Promise.all(
     [...checks].map(async ([name, { critical, look, last }]) => {
-      const found = look();
-      return [name, { critical, ...(critical ? await found : last()) }] as const;
+      const pendingReport = look();
+      return [name, { critical, ...(critical ? await pendingReport : last()) }] as const;
     }),
   );
   const isBad = reports.some(([, { status, critical }]) => critical && status === 'failed');
@@ -94,20 +94,20 @@ function createCachedCheck(
   check: HealthCheck,
   { timeoutMs = TIMEOUT_MS, freshMs = FRESH_MS }: CheckOptions,
 ): { look: () => Promise<CheckReport>; last: () => CheckReport } {
-  let running: Promise<CheckReport> | undefined;
+  let runningCheck: Promise<CheckReport> | undefined;
   let last: CheckReport = { status: 'unknown' };
   let staleAt = -Infinity;
   return {
     last: () => last,
     look() {
       if (performance.now() < staleAt) return Promise.resolve(last);
-      running ??= runCheck(name, check, timeoutMs).then((found) => {
-        last = found;
+      runningCheck ??= runCheck(name, check, timeoutMs).then((report) => {
+        last = report;
         staleAt = performance.now() + freshMs;
-        running = undefined;
-        return found;
+        runningCheck = undefined;
+        return report;
       });
-      return running;
+      return runningCheck;
     },
   };
 }

@@ -65,22 +65,25 @@ function escapeControlCharacters(destination: DestinationStream): DestinationStr
   return { write: (line) => destination.write(printable(line)) };
 }
 
-function wrapPino(lines: pino.Logger, own: LogFields): Logger {
+function wrapPino(lines: pino.Logger, boundFields: LogFields): Logger {
   const createLevelWriter = (level: LogLevel) => (message: string, fields?: LogFields) => {
     if (!lines.isLevelEnabled(level)) return;
-    lines[level](lineFields({ ...contextFields.getStore(), ...own, ...fields }), withoutSecrets(message));
+    lines[level](
+      lineFields({ ...contextFields.getStore(), ...boundFields, ...fields }),
+      withoutSecrets(message),
+    );
   };
   return {
     debug: createLevelWriter('debug'),
     info: createLevelWriter('info'),
     warn: createLevelWriter('warn'),
     error: createLevelWriter('error'),
-    with: (fields) => wrapPino(lines, { ...own, ...fields }),
+    with: (fields) => wrapPino(lines, { ...boundFields, ...fields }),
   };
 }
 
 /** Reserved keys of a log line. A field with such a name gets a trailing underscore. */
-const TAKEN = new Set(['level', 'time', 'service', 'msg', 'trace_id', 'span_id']);
+const RESERVED_FIELDS = new Set(['level', 'time', 'service', 'msg', 'trace_id', 'span_id']);
 
 function lineFields({ error, ...fields }: LogFields): object {
   const line: Record<string, unknown> = {};
@@ -90,7 +93,7 @@ function lineFields({ error, ...fields }: LogFields): object {
     line.span_id = span.spanId;
   }
   for (const [name, value] of Object.entries(redact(fields) as object)) {
-    line[TAKEN.has(name) ? `${name}_` : name] = value as unknown;
+    line[RESERVED_FIELDS.has(name) ? `${name}_` : name] = value as unknown;
   }
   if (error !== undefined) line.error = redact(errorFields(error));
   return line;
@@ -110,8 +113,8 @@ function errorFields(error: unknown): Record<string, unknown> {
 }
 
 /** Formats JSON log lines for a terminal: time, level, message and fields. */
-export function createTerminalLogStream(out: { write(text: string): unknown }): DestinationStream {
-  return { write: (line) => void out.write(printable(formatTerminalLine(line))) };
+export function createTerminalLogStream(output: { write(text: string): unknown }): DestinationStream {
+  return { write: (line) => void output.write(printable(formatTerminalLine(line))) };
 }
 
 function formatTerminalLine(line: string): string {
@@ -131,17 +134,17 @@ function formatTerminalError(error: unknown): string {
   if (typeof error !== 'object' || error === null) return '';
   const { message, stack, code } = error as Record<string, unknown>;
   const text = typeof stack === 'string' ? stack : String(message);
-  const known = typeof code === 'string' ? ` (${code})` : '';
-  return `${text}${known}`.replace(/^/gm, '  ') + '\n';
+  const codeSuffix = typeof code === 'string' ? ` (${code})` : '';
+  return `${text}${codeSuffix}`.replace(/^/gm, '  ') + '\n';
 }
 
 /** Adapts our logger for Nest. Nest's startup messages are logged at debug level. */
 export function createNestLogger(log: Logger): LoggerService {
   const createLevelWriter =
     (level: 'debug' | 'warn' | 'error') =>
-    (message: unknown, ...more: unknown[]) => {
-      const context = more.findLast((each) => typeof each === 'string');
-      const error = message instanceof Error ? message : more.find((each) => each instanceof Error);
+    (message: unknown, ...extraArguments: unknown[]) => {
+      const context = extraArguments.findLast((each) => typeof each === 'string');
+      const error = message instanceof Error ? message : extraArguments.find((each) => each instanceof Error);
       const text = message instanceof Error ? message.message : asText(message);
       log[level](text, {
         ...(context === undefined ? {} : { context }),

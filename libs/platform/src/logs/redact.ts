@@ -14,7 +14,7 @@ export function redact(value: unknown): unknown {
   return redactValue(value, 0, new Set());
 }
 
-function redactValue(value: unknown, depth: number, above: Set<object>): unknown {
+function redactValue(value: unknown, depth: number, ancestors: Set<object>): unknown {
   if (typeof value === 'string') return truncateText(withoutSecrets(value));
   if (typeof value === 'bigint') return value.toString();
   if (typeof value === 'function' || typeof value === 'symbol') return `[${typeof value}]`;
@@ -22,33 +22,33 @@ function redactValue(value: unknown, depth: number, above: Set<object>): unknown
   if (ArrayBuffer.isView(value)) return `[${value.byteLength} bytes]`;
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'no date' : value.toISOString();
   if (value instanceof URL) return withoutSecrets(value.href);
-  if (above.has(value)) return '[itself]';
+  if (ancestors.has(value)) return '[itself]';
   if (depth >= MAX_DEPTH) return '[too deep]';
 
-  above.add(value);
+  ancestors.add(value);
   try {
-    return redactChildren(value, depth, above);
+    return redactChildren(value, depth, ancestors);
   } catch {
     // A getter threw. The rest of the line is still logged.
     return '[unreadable]';
   } finally {
-    above.delete(value);
+    ancestors.delete(value);
   }
 }
 
-function redactChildren(value: object, depth: number, above: Set<object>): unknown {
+function redactChildren(value: object, depth: number, ancestors: Set<object>): unknown {
   if (Array.isArray(value) || value instanceof Set) {
     const items = [...(value as Iterable<unknown>)];
-    const copied = items.slice(0, MAX_ENTRIES).map((item) => redactValue(item, depth + 1, above));
+    const copied = items.slice(0, MAX_ENTRIES).map((item) => redactValue(item, depth + 1, ancestors));
     return items.length > MAX_ENTRIES ? [...copied, `[${items.length - MAX_ENTRIES} more]`] : copied;
   }
   const entries: [unknown, unknown][] = value instanceof Map ? [...value] : listEntries(value);
   const copied: Record<string, unknown> = {};
   for (const [key, item] of entries.slice(0, MAX_ENTRIES)) {
     const name =
-      typeof key === 'string' ? key : JSON.stringify([redactValue(key, depth + 1, above)]).slice(1, -1);
+      typeof key === 'string' ? key : JSON.stringify([redactValue(key, depth + 1, ancestors)]).slice(1, -1);
     copied[withoutSecrets(name)] =
-      item !== undefined && isSecretName(name, item) ? REDACTED : redactValue(item, depth + 1, above);
+      item !== undefined && isSecretName(name, item) ? REDACTED : redactValue(item, depth + 1, ancestors);
   }
   if (entries.length > MAX_ENTRIES) copied['…'] = `[${entries.length - MAX_ENTRIES} more]`;
   return copied;
@@ -64,12 +64,12 @@ function truncateText(text: string): string {
 function listEntries(value: object): [string, unknown][] {
   const entries = Object.entries(value);
   if (!(value instanceof Error)) return entries;
-  const hidden: [string, unknown][] = [
+  const nonEnumerableFields: [string, unknown][] = [
     ['name', value.name],
     ['message', value.message],
   ];
-  if (value.cause !== undefined) hidden.push(['cause', value.cause]);
-  return [...hidden, ...entries.filter(([name]) => name !== 'cause' && name !== 'name')];
+  if (value.cause !== undefined) nonEnumerableFields.push(['cause', value.cause]);
+  return [...nonEnumerableFields, ...entries.filter(([name]) => name !== 'cause' && name !== 'name')];
 }
 
 export const REDACTED = '[redacted]';
@@ -111,7 +111,10 @@ const FORMATS: readonly RegExp[] = [
 export function withoutSecrets(text: string): string {
   return FORMATS.reduce(
     (clean, format) =>
-      clean.replace(format, (_whole, kept: unknown) => (typeof kept === 'string' ? kept : '') + REDACTED),
+      clean.replace(
+        format,
+        (_match, keptPrefix: unknown) => (typeof keptPrefix === 'string' ? keptPrefix : '') + REDACTED,
+      ),
     text,
   );
 }

@@ -52,16 +52,16 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
       advice,
       retryable: true,
     });
-  const read = (file: string | undefined): string | undefined => {
+  const readOptionalSecret = (file: string | undefined): string | undefined => {
     if (file === undefined) return undefined;
     const text = readSecretWithRetryableError(file, `the webhook ${webhook.name}`);
     if (text.trim() === '') throw invalidFileError(file, 'is empty', 'Write the secret into it.');
     return text;
   };
   const readLines = (file: string | undefined): string[] =>
-    (read(file)?.split('\n') ?? []).map((line) => line.trim()).filter((line) => line !== '');
+    (readOptionalSecret(file)?.split('\n') ?? []).map((line) => line.trim()).filter((line) => line !== '');
 
-  const url = read(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
+  const url = readOptionalSecret(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
   const problem = webhookUrlProblem(url, webhook.format);
   if (problem !== undefined)
     throw invalidFileError(
@@ -78,14 +78,14 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
       'Write one "Name: value" on each line.',
     );
   });
-  const ca = read(webhook.caFile);
+  const ca = readOptionalSecret(webhook.caFile);
   return {
     url,
     signingSecrets: readLines(webhook.secretFile),
     headers: Object.fromEntries(headers),
     ca: ca && normalizePem(ca),
-    routingKey: read(webhook.routingKeyFile)?.trim(),
-    password: read(webhook.email?.passwordFile),
+    routingKey: readOptionalSecret(webhook.routingKeyFile)?.trim(),
+    password: readOptionalSecret(webhook.email?.passwordFile),
   };
 }
 

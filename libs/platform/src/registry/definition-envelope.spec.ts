@@ -15,7 +15,7 @@ import {
 const bundle = createMasterBundle();
 const owner = ownerRing(bundle);
 const writer = createCredentialRing(issueWriterCredential(bundle));
-const keeper = createCredentialRing(issueMaintenanceCredential(bundle));
+const maintenanceRing = createCredentialRing(issueMaintenanceCredential(bundle));
 const ofProd = createCredentialRing(issueWriterCredential(bundle, 'prod'));
 const definition = { name: 'prod', endpoints: ['a:1'] };
 
@@ -24,27 +24,29 @@ describe('a stored definition', () => {
     ['owner', owner],
     ['writer', writer],
   ])('written by the %s is verified by every key that covers the cluster', (_, ring) => {
-    const sealed = buildSignedEnvelope(ring, 'prod', definition);
-    for (const reader of [owner, writer, keeper, ofProd]) {
-      expect(verifyAndReadDefinition(reader, 'prod', sealed)).toEqual(definition);
+    const rawEnvelope = buildSignedEnvelope(ring, 'prod', definition);
+    for (const reader of [owner, writer, maintenanceRing, ofProd]) {
+      expect(verifyAndReadDefinition(reader, 'prod', rawEnvelope)).toEqual(definition);
     }
   });
 
   it('written by a single-cluster key is verified only by that key', () => {
-    const sealed = buildSignedEnvelope(ofProd, 'prod', definition);
-    expect(verifyAndReadDefinition(ofProd, 'prod', sealed)).toEqual(definition);
-    for (const reader of [owner, writer, keeper])
-      expect(verifyAndReadDefinition(reader, 'prod', sealed)).toBeUndefined();
+    const rawEnvelope = buildSignedEnvelope(ofProd, 'prod', definition);
+    expect(verifyAndReadDefinition(ofProd, 'prod', rawEnvelope)).toEqual(definition);
+    for (const reader of [owner, writer, maintenanceRing])
+      expect(verifyAndReadDefinition(reader, 'prod', rawEnvelope)).toBeUndefined();
     // Using the cluster MAC as the store MAC does not work either.
-    expect(verifyAndReadDefinition(writer, 'prod', { ...sealed, store: sealed.cluster })).toBeUndefined();
+    expect(
+      verifyAndReadDefinition(writer, 'prod', { ...rawEnvelope, store: rawEnvelope.cluster }),
+    ).toBeUndefined();
   });
 
   it('is bound to its cluster, store and text', () => {
-    const sealed = buildSignedEnvelope(writer, 'prod', definition);
+    const rawEnvelope = buildSignedEnvelope(writer, 'prod', definition);
     const elsewhere = createCredentialRing(issueWriterCredential(createMasterBundle()));
-    expect(verifyAndReadDefinition(writer, 'test', sealed)).toBeUndefined();
-    expect(verifyAndReadDefinition(elsewhere, 'prod', sealed)).toBeUndefined();
-    const changed = { ...sealed, text: sealed.text.replace('a:1', 'b:1') };
+    expect(verifyAndReadDefinition(writer, 'test', rawEnvelope)).toBeUndefined();
+    expect(verifyAndReadDefinition(elsewhere, 'prod', rawEnvelope)).toBeUndefined();
+    const changed = { ...rawEnvelope, text: rawEnvelope.text.replace('a:1', 'b:1') };
     expect(verifyAndReadDefinition(writer, 'prod', changed)).toBeUndefined();
     expect(readUnverifiedDefinition(changed)).toEqual({ name: 'prod', endpoints: ['b:1'] });
   });
@@ -67,8 +69,8 @@ describe('a stored definition', () => {
     definition,
     { v: 2, epoch: 1, text: '{}', cluster: '' },
     { v: 1, epoch: 1, text: '{', cluster: '' },
-  ])('is not %j', (sealed) => {
-    expect(verifyAndReadDefinition(writer, 'prod', sealed)).toBeUndefined();
-    expect(readUnverifiedDefinition(sealed)).toBeUndefined();
+  ])('is not %j', (rawEnvelope) => {
+    expect(verifyAndReadDefinition(writer, 'prod', rawEnvelope)).toBeUndefined();
+    expect(readUnverifiedDefinition(rawEnvelope)).toBeUndefined();
   });
 });

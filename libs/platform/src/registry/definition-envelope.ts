@@ -51,22 +51,23 @@ const storedSchema = envelopeSchema.extend({ full: envelopeSchema.optional() });
 const payloadSchema = z.object({ payload: z.record(z.string(), z.string()) });
 export type SecretsPayload = z.infer<typeof payloadSchema>['payload'];
 
-export function readSecretsPayload(sealed: unknown): SecretsPayload {
-  return payloadSchema.safeParse(sealed).data?.payload ?? {};
+export function readSecretsPayload(rawEnvelope: unknown): SecretsPayload {
+  return payloadSchema.safeParse(rawEnvelope).data?.payload ?? {};
 }
 
-export function withoutPayload(sealed: unknown): unknown {
-  if (typeof sealed !== 'object' || sealed === null || !('payload' in sealed)) return sealed;
-  const { payload: _, ...envelope } = sealed;
+export function withoutPayload(rawEnvelope: unknown): unknown {
+  if (typeof rawEnvelope !== 'object' || rawEnvelope === null || !('payload' in rawEnvelope))
+    return rawEnvelope;
+  const { payload: _, ...envelope } = rawEnvelope;
   return envelope;
 }
 
 type Envelope = z.infer<typeof envelopeSchema>;
 export type DefinitionEnvelope = z.infer<typeof storedSchema>;
 
-function readEnvelope(sealed: unknown): Envelope | undefined {
-  const { data: stored } = storedSchema.safeParse(sealed);
-  return stored?.full ?? stored;
+function readEnvelope(rawEnvelope: unknown): Envelope | undefined {
+  const { data: storedEnvelope } = storedSchema.safeParse(rawEnvelope);
+  return storedEnvelope?.full ?? storedEnvelope;
 }
 
 /** The API's signature, and the number of the configuration that the definition will have. */
@@ -94,18 +95,18 @@ export function buildSignedEnvelope(
 export function signExistingDefinition(
   ring: KeyRing,
   name: string,
-  sealed: unknown,
+  rawEnvelope: unknown,
   signing: Signing,
 ): DefinitionEnvelope {
-  const envelope = readEnvelope(sealed);
+  const envelope = readEnvelope(rawEnvelope);
   if (envelope === undefined) throw new TypeError('this is no definition');
-  const signed = buildEnvelope(ring, name, envelope.text, envelope.secretsFolder, signing);
+  const signedEnvelope = buildEnvelope(ring, name, envelope.text, envelope.secretsFolder, signing);
   // The stored fallback is not what the administrator reviewed, so it is built again.
   const { data: definition } = storedDefinitionSchema.safeParse(tryParseJson(envelope.text));
   const fallback = definition && buildDefinitionForOlderReleases(definition, envelope.secretsFolder);
   return fallback === undefined
-    ? signed
-    : { ...buildSignedEnvelope(ring, name, fallback, envelope, signing), full: signed };
+    ? signedEnvelope
+    : { ...buildSignedEnvelope(ring, name, fallback, envelope, signing), full: signedEnvelope };
 }
 
 function buildEnvelope(
@@ -145,12 +146,12 @@ function signAsApi(
  * @returns undefined if the MAC or the format is invalid
  * @throws KlosetStoreError `key.epoch` if it needs a newer key; `key.wrong-cluster`
  */
-export function verifyAndReadDefinition(ring: KeyRing, name: string, sealed: unknown): unknown {
-  const envelope = readEnvelope(sealed);
+export function verifyAndReadDefinition(ring: KeyRing, name: string, rawEnvelope: unknown): unknown {
+  const envelope = readEnvelope(rawEnvelope);
   if (envelope === undefined) return undefined;
   const { epoch, text } = envelope;
   const isWhole = ring.clusterOnly === undefined;
-  const given = isWhole ? envelope.store : envelope.cluster;
+  const givenMac = isWhole ? envelope.store : envelope.cluster;
   const expected = computeDefinitionMac(
     ring,
     isWhole ? undefined : ring.clusterIdOf(name),
@@ -158,7 +159,7 @@ export function verifyAndReadDefinition(ring: KeyRing, name: string, sealed: unk
     name,
     text,
   );
-  if (given === undefined || !isSameMac(given, expected)) return undefined;
+  if (givenMac === undefined || !isSameMac(givenMac, expected)) return undefined;
   return tryParseJson(text);
 }
 
@@ -166,10 +167,10 @@ export function verifyAndReadDefinition(ring: KeyRing, name: string, sealed: unk
 export function readSignedVersion(
   { store }: Pick<KeyRing, 'store'>,
   name: string,
-  sealed: unknown,
+  rawEnvelope: unknown,
   keys: readonly KeyObject[],
 ): number | undefined {
-  const envelope = readEnvelope(sealed);
+  const envelope = readEnvelope(rawEnvelope);
   if (envelope?.api === undefined) return undefined;
   const { api, text, secretsFolder } = envelope;
   const words = { store, name, number: api.number, text, secretsFolder };
@@ -177,19 +178,19 @@ export function readSignedVersion(
 }
 
 /** The contents of a definition, without any verification. */
-export function readUnverifiedDefinition(sealed: unknown): unknown {
-  const envelope = readEnvelope(sealed);
+export function readUnverifiedDefinition(rawEnvelope: unknown): unknown {
+  const envelope = readEnvelope(rawEnvelope);
   return envelope === undefined ? undefined : tryParseJson(envelope.text);
 }
 
 /** The labels that it gives its cluster. */
-export function readLabels(sealed: unknown): Labels | undefined {
-  return z.object({ labels: labelsSchema }).safeParse(readUnverifiedDefinition(sealed)).data?.labels;
+export function readLabels(rawEnvelope: unknown): Labels | undefined {
+  return z.object({ labels: labelsSchema }).safeParse(readUnverifiedDefinition(rawEnvelope)).data?.labels;
 }
 
 /** The secrets folder of the definition's author. */
-export function readSecretsFolder(sealed: unknown): string | undefined {
-  return readEnvelope(sealed)?.secretsFolder;
+export function readSecretsFolder(rawEnvelope: unknown): string | undefined {
+  return readEnvelope(rawEnvelope)?.secretsFolder;
 }
 
 function tryParseJson(text: string): unknown {
@@ -229,10 +230,14 @@ function signFields(words: SignedFields, key: KeyObject): string {
   return sign(null, toSignedBytes(words), key).toString('base64url');
 }
 
-function hasValidSignature(words: SignedFields, signature: string, by: readonly KeyObject[]): boolean {
+function hasValidSignature(
+  words: SignedFields,
+  signature: string,
+  publicKeys: readonly KeyObject[],
+): boolean {
   const bytes = toSignedBytes(words);
-  const given = Buffer.from(signature, 'base64url');
-  return by.some((key) => verify(null, bytes, key, given));
+  const signatureBytes = Buffer.from(signature, 'base64url');
+  return publicKeys.some((key) => verify(null, bytes, key, signatureBytes));
 }
 
 function toSignedBytes({ store, name, number, text, secretsFolder }: SignedFields): Buffer {

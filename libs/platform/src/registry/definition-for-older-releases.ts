@@ -26,16 +26,23 @@ export function buildDefinitionForOlderReleases(
   const placeholder = secretsFolder === undefined ? PLACEHOLDER : `${secretsFolder}/${PLACEHOLDER}`;
   const isSameUse =
     previous?.secretsFolder === secretsFolder && previous?.endpoints.join() === definition.endpoints.join();
-  const old = isSameUse ? previous : undefined;
+  const previousDefinition = isSameUse ? previous : undefined;
   for (const field of storedSecrets?.credentials?.fields ?? []) {
     if (field === 'password')
-      fallback.auth = { user: definition.auth!.user, passwordFile: old?.auth?.passwordFile ?? placeholder };
-    else fallback.tls = { ...fallback.tls, [`${field}File`]: old?.tls?.[`${field}File`] ?? placeholder };
+      fallback.auth = {
+        user: definition.auth!.user,
+        passwordFile: previousDefinition?.auth?.passwordFile ?? placeholder,
+      };
+    else
+      fallback.tls = {
+        ...fallback.tls,
+        [`${field}File`]: previousDefinition?.tls?.[`${field}File`] ?? placeholder,
+      };
   }
-  const attached = (storedSecrets?.attachments ?? []).map(
-    ({ name }) => old?.attach?.find((file) => file.split('/').at(-1) === name) ?? placeholder,
+  const attachedPaths = (storedSecrets?.attachments ?? []).map(
+    ({ name }) => previousDefinition?.attach?.find((file) => file.split('/').at(-1) === name) ?? placeholder,
   );
-  if (attached.length > 0)
-    fallback.attach = [...new Set([...attached, ...(fallback.attach ?? [])])].slice(0, 50);
+  if (attachedPaths.length > 0)
+    fallback.attach = [...new Set([...attachedPaths, ...(fallback.attach ?? [])])].slice(0, 50);
   return fallback;
 }

@@ -108,7 +108,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const registry = place.newRegistry();
       await registry.save(sampleDefinition('prod'));
       const ring = createCredentialRing(issueWriterCredential(place.other.bundle));
-      for (const sealed of [
+      for (const rawEnvelope of [
         buildSignedEnvelope(ring, 'prod', evil),
         { v: 1, epoch: 1, text: JSON.stringify(evil), store: '', cluster: '' },
         evil,
@@ -117,7 +117,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         await place.redis.client.hset(
           keys.registry(place.redis.prefix),
           'main/prod',
-          JSON.stringify({ version: 9, sealed }),
+          JSON.stringify({ version: 9, sealed: rawEnvelope }),
         );
         expect(await registry.get('prod')).toBeUndefined();
         expect(await registry.list()).toEqual([]);
@@ -154,11 +154,11 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       buildSignedEnvelope(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', evil);
     const putIntoStore = (what: Change): Promise<void> =>
       writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', what);
-    const putIntoRedis = (version: number, sealed: unknown): Promise<unknown> =>
+    const putIntoRedis = (version: number, rawEnvelope: unknown): Promise<unknown> =>
       place.redis.client.hset(
         keys.registry(place.redis.prefix),
         'main/prod',
-        JSON.stringify({ version, sealed }),
+        JSON.stringify({ version, sealed: rawEnvelope }),
       );
     const copied = async () => (await createRegistryCache(place.redis).all([])).entries[0]!;
 

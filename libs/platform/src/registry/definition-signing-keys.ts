@@ -24,24 +24,31 @@ export const NO_DEFINITION_KEYS: DefinitionKeys = { signing: undefined, known: [
 
 /**
  * @param signing a private key in PEM form
- * @param known one or more public keys in PEM form, two during a rotation
+ * @param publicKeyText one or more public keys in PEM form, two during a rotation
  * @throws PlatformError `definitions.bad-key`
  */
-export function parseDefinitionKeys(signing: string | undefined, known: string | undefined): DefinitionKeys {
-  const own = signing === undefined ? undefined : parseSigningKey(signing);
-  if (known === undefined) {
-    return { signing: own, known: own === undefined ? [] : [createPublicKey(own)], isRequired: false };
+export function parseDefinitionKeys(
+  signing: string | undefined,
+  publicKeyText: string | undefined,
+): DefinitionKeys {
+  const signingKey = signing === undefined ? undefined : parseSigningKey(signing);
+  if (publicKeyText === undefined) {
+    return {
+      signing: signingKey,
+      known: signingKey === undefined ? [] : [createPublicKey(signingKey)],
+      isRequired: false,
+    };
   }
   const keys = (
-    normalizePem(known).match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []
+    normalizePem(publicKeyText).match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []
   ).map((pem) => requireEd25519(() => createPublicKey(pem)));
   if (keys.length === 0) throw badKeyError('The file of definitions.publicKeyFile holds no public key.');
-  if (own !== undefined && !keys.some((key) => key.equals(createPublicKey(own)))) {
+  if (signingKey !== undefined && !keys.some((key) => key.equals(createPublicKey(signingKey)))) {
     throw badKeyError(
       'definitions.publicKeyFile lacks the public key for definitions.signingKeyFile, so workers would ignore the definitions that it signs.',
     );
   }
-  return { signing: own, known: keys, isRequired: true };
+  return { signing: signingKey, known: keys, isRequired: true };
 }
 
 /** @throws PlatformError `definitions.bad-key` */
@@ -58,10 +65,10 @@ export function newDefinitionKeys(): { readonly signingKey: string; readonly pub
   };
 }
 
-function requireEd25519(read: () => KeyObject): KeyObject {
+function requireEd25519(readKey: () => KeyObject): KeyObject {
   let key: KeyObject;
   try {
-    key = read();
+    key = readKey();
   } catch {
     // OpenSSL's message would not help the user.
     throw badKeyError('A key for definitions of clusters is not in PEM form.');

@@ -23,29 +23,29 @@ export interface PreviousCredentials {
  */
 export async function mergeCredentials(
   requested: ClusterDefinition,
-  given: ClusterRequest['credentials'] = {},
+  givenCredentials: ClusterRequest['credentials'] = {},
   previous?: PreviousCredentials,
 ): Promise<{ definition: ClusterDefinition; credentials: Credentials }> {
   const files = listFiles(requested);
-  const kept = (previous?.definition.storedSecrets?.credentials?.fields ?? []).filter(
+  const keptFields = (previous?.definition.storedSecrets?.credentials?.fields ?? []).filter(
     (field) =>
-      given[field] === undefined &&
+      givenCredentials[field] === undefined &&
       files[field] === undefined &&
       (field !== 'password' || requested.auth !== undefined),
   );
-  const stored = kept.length === 0 ? {} : await previous!.decrypt();
+  const storedCredentials = keptFields.length === 0 ? {} : await previous!.decrypt();
   const credentials: Partial<Record<CredentialField, string>> = {};
   for (const field of CREDENTIAL_FIELDS) {
-    const value = kept.includes(field) ? stored[field] : given[field];
+    const value = keptFields.includes(field) ? storedCredentials[field] : givenCredentials[field];
     if (typeof value === 'string') credentials[field] = field === 'password' ? value : normalizePem(value);
   }
   const usesTls = (credentials.ca ?? credentials.cert) !== undefined;
   const definition = { ...requested, tls: requested.tls ?? (usesTls ? DEFAULT_TLS : undefined) };
 
-  const secret = kept.filter((field) => field === 'key' || field === 'password');
+  const secret = keptFields.filter((field) => field === 'key' || field === 'password');
   const isSameDestination = (before: ClusterDefinition): boolean =>
     serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
-    (stored.ca && normalizePem(stored.ca)) === credentials.ca;
+    (storedCredentials.ca && normalizePem(storedCredentials.ca)) === credentials.ca;
   if (secret.length > 0 && !isSameDestination(previous!.definition)) throw credentialsRequiredError(secret);
 
   const findings = [

@@ -19,24 +19,24 @@ import { type Author } from './registry-types.ts';
  *
  * @throws PlatformError `cluster.invalid`
  */
-export function parseDefinition(given: unknown, author: Author = {}): ClusterDefinition {
-  return parseDefinitionWithSchema(storedDefinitionSchema, given, author);
+export function parseDefinition(input: unknown, author: Author = {}): ClusterDefinition {
+  return parseDefinitionWithSchema(storedDefinitionSchema, input, author);
 }
 
 /** Checks a request in the same way. The result has none of its credentials and attachments. */
-export function parseDefinitionFromRequest(given: ClusterRequest, author: Author = {}): ClusterDefinition {
-  return parseDefinitionWithSchema(clusterRequestSchema, given, author);
+export function parseDefinitionFromRequest(request: ClusterRequest, author: Author = {}): ClusterDefinition {
+  return parseDefinitionWithSchema(clusterRequestSchema, request, author);
 }
 
 function parseDefinitionWithSchema(
   schema: z.ZodType<Parsed>,
-  given: unknown,
+  input: unknown,
   author: Author,
 ): ClusterDefinition {
-  const parsed = schema.safeParse(given);
+  const parsed = schema.safeParse(input);
   const findings = parsed.success
     ? findRuleViolations(parsed.data, author)
-    : toFindings(parsed.error.issues, given, (at) => knownKeys(jsonSchema(), at));
+    : toFindings(parsed.error.issues, input, (at) => knownKeys(jsonSchema(), at));
   if (!parsed.success || findings.length > 0) throw invalidDefinitionError(findings);
   const { data } = parsed;
   return {
@@ -110,11 +110,11 @@ function findRuleViolations(
   }: Parsed,
   { secretsFolder }: Author,
 ): Finding[] {
-  const found: Finding[] = [];
+  const findings: Finding[] = [];
   const filter = allowedEndpoints && new EndpointFilter(allowedEndpoints);
   for (const [index, endpoint] of endpoints.entries()) {
     if (filter?.allows(parseEndpoint(endpoint)) === false)
-      found.push({ path: ['endpoints', index], message: 'matches no pattern of allowedEndpoints.' });
+      findings.push({ path: ['endpoints', index], message: 'matches no pattern of allowedEndpoints.' });
   }
   const files: [Finding['path'], string | undefined][] = [
     [['tls', 'caFile'], tls?.caFile],
@@ -125,32 +125,32 @@ function findRuleViolations(
   ];
   for (const [at, file] of files) {
     if (file !== undefined && !isCanonicalRelativePath(file)) {
-      found.push({
+      findings.push({
         path: at,
         message: 'is not the name of a file below secrets.folder, relative to it and without "..".',
       });
     } else if (file !== undefined && secretsFolder !== undefined && !file.startsWith(`${secretsFolder}/`)) {
-      found.push({
+      findings.push({
         path: at,
         message: `is not in ${secretsFolder}/, the secrets folder of the API key that registers the cluster.`,
       });
     }
   }
   if (tls !== undefined && (tls.certFile === undefined) !== (tls.keyFile === undefined)) {
-    found.push({ path: ['tls'], message: 'needs both certFile and keyFile, or neither.' });
+    findings.push({ path: ['tls'], message: 'needs both certFile and keyFile, or neither.' });
   }
   const names = [
     ...attach.map((file) => path.posix.basename(file)),
     ...(storedSecrets?.attachments ?? []).map(({ name }) => name),
   ];
   if (new Set(names).size < names.length)
-    found.push({ path: ['attach'], message: 'has two files with the same name.' });
+    findings.push({ path: ['attach'], message: 'has two files with the same name.' });
   if (requireProof && proof === 'none') {
-    found.push({ path: ['requireProof'], message: 'cannot be combined with proof: none.' });
+    findings.push({ path: ['requireProof'], message: 'cannot be combined with proof: none.' });
   }
   if (fullEverySeconds !== undefined && proof !== 'all')
-    found.push({ path: ['fullEverySeconds'], message: NEEDS_PROOF });
-  return found;
+    findings.push({ path: ['fullEverySeconds'], message: NEEDS_PROOF });
+  return findings;
 }
 
 export function invalidDefinitionError(findings: readonly Finding[]): PlatformError {
@@ -162,7 +162,7 @@ export function invalidDefinitionError(findings: readonly Finding[]): PlatformEr
   );
 }
 
-let made: JsonSchema | undefined;
+let cachedSchema: JsonSchema | undefined;
 function jsonSchema(): JsonSchema {
-  return (made ??= z.toJSONSchema(clusterRequestSchema, { io: 'input' }) as JsonSchema);
+  return (cachedSchema ??= z.toJSONSchema(clusterRequestSchema, { io: 'input' }) as JsonSchema);
 }

@@ -45,7 +45,7 @@ function decodeEntry(field: string, text: string): RegistryEntry | undefined {
 const ANSWER_MS = 8000;
 
 /** Sets a field unless it has a newer version. KEYS: registry. ARGV: field, version, value. */
-const PUT = `
+const PUT_SCRIPT = `
 local old = redis.call('HGET', KEYS[1], ARGV[1])
 if old then
   local ok, entry = pcall(cjson.decode, old)
@@ -76,8 +76,8 @@ export interface RegistryCache {
   find(name: string, stores: readonly string[]): Promise<{ entries: CachedEntry[]; unread: string[] }>;
   all(stores: readonly string[]): Promise<{ entries: CachedEntry[]; unread: string[] }>;
   put(entry: RegistryEntry): Promise<void>;
-  /** Replaces or deletes `old`, unless it has changed. */
-  exchange(old: CachedEntry, entry: RegistryEntry | undefined): Promise<void>;
+  /** Replaces or deletes `oldEntry`, unless it has changed. */
+  exchange(oldEntry: CachedEntry, entry: RegistryEntry | undefined): Promise<void>;
   /** Records that all of a store's definitions are cached. */
   markRead(store: string): Promise<void>;
 }
@@ -87,11 +87,11 @@ export function createRegistryCache({
   prefix,
 }: Pick<RedisHandle, 'client' | 'prefix'>): RegistryCache {
   const registry = keys.registry(prefix);
-  const read = `${registry}:stores`;
+  const readStoresKey = `${registry}:stores`;
 
   async function listUnreadStores(stores: readonly string[]): Promise<string[]> {
     if (stores.length === 0) return [];
-    const marks = await client.hmget(read, ...stores);
+    const marks = await client.hmget(readStoresKey, ...stores);
     return stores.filter((_, index) => marks[index] === null);
   }
 
@@ -100,32 +100,38 @@ export function createRegistryCache({
       withCacheTimeout(async () => {
         if (stores.length === 0) return { entries: [], unread: [] };
         const fields = stores.map((store) => toCacheField({ store, name }));
-        const [texts, unread] = await Promise.all([
+        const [texts, unreadStores] = await Promise.all([
           client.hmget(registry, ...fields),
           listUnreadStores(stores),
         ]);
-        return { entries: texts.flatMap((text, index) => parseCachedEntry(fields[index]!, text)), unread };
+        return {
+          entries: texts.flatMap((text, index) => parseCachedEntry(fields[index]!, text)),
+          unread: unreadStores,
+        };
       }),
     all: (stores) =>
       withCacheTimeout(async () => {
-        const [fields, unread] = await Promise.all([client.hgetall(registry), listUnreadStores(stores)]);
+        const [fields, unreadStores] = await Promise.all([
+          client.hgetall(registry),
+          listUnreadStores(stores),
+        ]);
         return {
           entries: Object.entries(fields).flatMap(([field, text]) => parseCachedEntry(field, text)),
-          unread,
+          unread: unreadStores,
         };
       }),
     put: (entry) =>
       withCacheTimeout(async () => {
-        await client.eval(PUT, 1, registry, toCacheField(entry), entry.version, encodeEntry(entry));
+        await client.eval(PUT_SCRIPT, 1, registry, toCacheField(entry), entry.version, encodeEntry(entry));
       }),
-    exchange: (old, entry) =>
+    exchange: (oldEntry, entry) =>
       withCacheTimeout(async () => {
         const value = entry === undefined ? '' : encodeEntry(entry);
-        await client.eval(EXCHANGE, 1, registry, toCacheField(old), old.raw, value);
+        await client.eval(EXCHANGE, 1, registry, toCacheField(oldEntry), oldEntry.raw, value);
       }),
     markRead: (store) =>
       withCacheTimeout(async () => {
-        await client.hset(read, store, new Date().toISOString());
+        await client.hset(readStoresKey, store, new Date().toISOString());
       }),
   };
 }

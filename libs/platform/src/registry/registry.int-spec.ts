@@ -161,8 +161,8 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       await registry.save(withPassword('blue/password'));
       const copy = createRegistryCache(place.redis);
       const [entry] = (await copy.all([])).entries;
-      const sealed = { ...(entry!.sealed as object), secretsFolder: 'red' };
-      await copy.put({ ...entry!, sealed });
+      const rawEnvelope = { ...(entry!.sealed as object), secretsFolder: 'red' };
+      await copy.put({ ...entry!, sealed: rawEnvelope });
       const reader = place.newRegistry();
       expect(await reader.get('prod')).toBeUndefined();
       expect(reader.problems()).toEqual([

@@ -57,11 +57,11 @@ class Registry implements ClusterRegistry {
   readonly #now: () => Date;
   readonly #keys: DefinitionKeys;
   readonly #credentialsKeyFile: string | undefined;
-  readonly #known: KnownDefinitions;
-  readonly #opened: OpenedDefinitions;
+  readonly #knownDefinitions: KnownDefinitions;
+  readonly #openedDefinitions: OpenedDefinitions;
   /** Entries that could not be written to Redis yet. */
   readonly #unsent = new Set<RegistryEntry>();
-  readonly #reading = new Map<string, Promise<void>>();
+  readonly #pendingSyncs = new Map<string, Promise<void>>();
   readonly #readStores = new Set<string>();
   readonly #failedAt = new Map<string, number>();
   readonly #readProblems = new Map<string, readonly RegistryProblem[]>();
@@ -82,12 +82,12 @@ class Registry implements ClusterRegistry {
     this.#now = now;
     this.#keys = definitionKeys;
     this.#credentialsKeyFile = credentialsKeyFile;
-    this.#known = new KnownDefinitions(stores.names, (target) =>
+    this.#knownDefinitions = new KnownDefinitions(stores.names, (target) =>
       Object.values(config.stores).flatMap(({ name, replicateTo }) =>
         replicateTo.includes(target) ? [name] : [],
       ),
     );
-    this.#opened = new OpenedDefinitions(stores, definitionKeys);
+    this.#openedDefinitions = new OpenedDefinitions(stores, definitionKeys);
   }
 
   async get(name: string): Promise<RegisteredCluster | undefined> {
@@ -95,17 +95,18 @@ class Registry implements ClusterRegistry {
     if (configured !== undefined) return configured;
     const { unread, behind } = await this.#refreshFromRedis(
       () => this.#cache.find(name, this.#stores.names),
-      (store) => [this.#known.get(store, name)].filter((entry) => entry !== undefined),
+      (store) => [this.#knownDefinitions.get(store, name)].filter((entry) => entry !== undefined),
     );
-    if (this.#known.findByName(name).length === 0) await this.#searchStores([...unread, ...behind]);
+    if (this.#knownDefinitions.findByName(name).length === 0)
+      await this.#searchStores([...unread, ...behind]);
     else void this.#syncStores(this.#storesDueForRetry(behind));
-    const named = this.#known.findByName(name);
-    for (const entry of named) {
-      const cluster = await this.#opened.open(entry);
+    const entriesWithName = this.#knownDefinitions.findByName(name);
+    for (const entry of entriesWithName) {
+      const cluster = await this.#openedDefinitions.open(entry);
       if (cluster !== undefined) return cluster;
     }
     // The definition may have been signed in the store since it was cached.
-    return this.#keys.isRequired && named.length > 0 ? this.#readFromKnownStores(name) : undefined;
+    return this.#keys.isRequired && entriesWithName.length > 0 ? this.#readFromKnownStores(name) : undefined;
   }
 
   async getFromStore(name: string): Promise<RegisteredCluster | undefined> {
@@ -119,8 +120,11 @@ class Registry implements ClusterRegistry {
   async readSecrets(cluster: RegisteredCluster): Promise<ClusterSecrets> {
     if (cluster.storedSecrets === undefined) return { credentials: {}, attachments: [] };
     const { store, ring } = await this.#stores.open(cluster.store, 'backup');
-    const found = await readClusterDefinition(clusterByName(store, ring, cluster.name), cluster.version + 1);
-    const payload = readSecretsPayload(found?.definition);
+    const storedDefinition = await readClusterDefinition(
+      clusterByName(store, ring, cluster.name),
+      cluster.version + 1,
+    );
+    const payload = readSecretsPayload(storedDefinition?.definition);
     const cipher = new SecretsCipher(ring, this.#credentialsKeyFile);
     return {
       credentials: cipher.decryptCredentials(cluster, payload),
@@ -130,14 +134,17 @@ class Registry implements ClusterRegistry {
 
   /** Reads the definition from the stores that are known to have it. */
   async #readFromKnownStores(name: string): Promise<RegisteredCluster | undefined> {
-    for (const before of this.#known.findByName(name)) {
+    for (const before of this.#knownDefinitions.findByName(name)) {
       const { store } = before;
-      const opened = await this.#stores.open(store, 'read');
-      const { entry } = await readClusterEntry(store, clusterByName(opened.store, opened.ring, name));
-      if (entry?.sealed === undefined || this.#known.isCopy(entry)) continue;
+      const openedStore = await this.#stores.open(store, 'read');
+      const { entry } = await readClusterEntry(
+        store,
+        clusterByName(openedStore.store, openedStore.ring, name),
+      );
+      if (entry?.sealed === undefined || this.#knownDefinitions.isCopy(entry)) continue;
       // Do not overwrite a concurrent change.
-      if (this.#known.get(store, name) === before) this.#known.set(entry);
-      const cluster = await this.#opened.open(entry);
+      if (this.#knownDefinitions.get(store, name) === before) this.#knownDefinitions.set(entry);
+      const cluster = await this.#openedDefinitions.open(entry);
       if (cluster === undefined) continue;
       if (entry.version > before.version) await this.#publish(entry);
       return cluster;
@@ -148,22 +155,23 @@ class Registry implements ClusterRegistry {
   async list(): Promise<RegisteredCluster[]> {
     const { unread, behind } = await this.#refreshFromRedis(
       async () => {
-        const found = await this.#cache.all(this.#stores.names);
+        const cachedRegistry = await this.#cache.all(this.#stores.names);
         for (const store of this.#stores.names)
-          if (!found.unread.includes(store)) this.#readStores.add(store);
-        return found;
+          if (!cachedRegistry.unread.includes(store)) this.#readStores.add(store);
+        return cachedRegistry;
       },
-      (store) => this.#known.listForStore(store),
+      (store) => this.#knownDefinitions.listForStore(store),
     );
     await waitBriefly(this.#syncStores(this.#storesDueForRetry([...unread, ...behind])));
-    const found = new Map<string, RegisteredCluster>();
-    for (const name of Object.keys(this.#config.clusters)) found.set(name, this.#findConfigured(name)!);
-    for (const entry of this.#known.all()) {
-      if (found.has(entry.name)) continue;
-      const cluster = await this.#opened.openForDisplay(entry);
-      if (cluster !== undefined) found.set(entry.name, cluster);
+    const clustersByName = new Map<string, RegisteredCluster>();
+    for (const name of Object.keys(this.#config.clusters))
+      clustersByName.set(name, this.#findConfigured(name)!);
+    for (const entry of this.#knownDefinitions.all()) {
+      if (clustersByName.has(entry.name)) continue;
+      const cluster = await this.#openedDefinitions.openForDisplay(entry);
+      if (cluster !== undefined) clustersByName.set(entry.name, cluster);
     }
-    return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return [...clustersByName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   async save(input: ClusterRequest, expected?: Expected, author: Author = {}): Promise<RegisteredCluster> {
@@ -171,17 +179,17 @@ class Registry implements ClusterRegistry {
     if (this.#findConfigured(input.name) !== undefined) throw refusals.definedInFileError(input.name);
     const { name, store } = parseDefinitionFromRequest(input, author);
     this.#stores.config(store);
-    const elsewhere = await this.get(name);
-    if (elsewhere !== undefined && elsewhere.store !== store) {
+    const existingCluster = await this.get(name);
+    if (existingCluster !== undefined && existingCluster.store !== store) {
       throw expected === 'new'
         ? refusals.clusterExistsError(name)
-        : refusals.otherStoreError(name, elsewhere.store);
+        : refusals.otherStoreError(name, existingCluster.store);
     }
-    if (elsewhere === undefined) await this.#rejectLookAlike(name);
-    const opened = await this.#stores.open(store, 'backup');
-    const cipher = new SecretsCipher(opened.ring, this.#credentialsKeyFile);
+    if (existingCluster === undefined) await this.#rejectLookAlike(name);
+    const openedStore = await this.#stores.open(store, 'backup');
+    const cipher = new SecretsCipher(openedStore.ring, this.#credentialsKeyFile);
     const entry = await writeDefinitionChange(
-      opened,
+      openedStore,
       name,
       { author, prepare: (replaced) => splitDefinitionAndEncryptSecrets(input, author, replaced, cipher) },
       expected,
@@ -205,21 +213,21 @@ class Registry implements ClusterRegistry {
     if (this.#findConfigured(name) !== undefined) throw refusals.definedInFileError(name);
     const cluster = await this.get(name);
     // A cluster whose definition is ignored can still be removed.
-    const store = cluster?.store ?? this.#known.findByName(name)[0]?.store;
+    const store = cluster?.store ?? this.#knownDefinitions.findByName(name)[0]?.store;
     if (store === undefined) throw refusals.unknownClusterError(name);
-    const opened = await this.#stores.open(store, 'backup');
+    const openedStore = await this.#stores.open(store, 'backup');
     await this.#publish(
-      await writeDefinitionChange(opened, name, 'removed', expected, this.#keys, this.#now()),
+      await writeDefinitionChange(openedStore, name, 'removed', expected, this.#keys, this.#now()),
     );
   }
 
   formerLabels(name: string): Labels | undefined {
-    return this.#findConfigured(name) === undefined ? this.#known.formerLabels(name) : undefined;
+    return this.#findConfigured(name) === undefined ? this.#knownDefinitions.formerLabels(name) : undefined;
   }
 
   async rebuild(): Promise<RegistryProblem[]> {
     await this.#syncStores(this.#stores.names);
-    for (const entry of this.#known.all()) await this.#opened.openForDisplay(entry);
+    for (const entry of this.#knownDefinitions.all()) await this.#openedDefinitions.openForDisplay(entry);
     return this.problems();
   }
 
@@ -228,15 +236,19 @@ class Registry implements ClusterRegistry {
   }
 
   problems(): RegistryProblem[] {
-    const entries = this.#known.all();
-    const seen = new Map<string, string>();
-    const twice = entries.flatMap(({ name, store }): RegistryProblem[] => {
-      const first = seen.get(name);
-      if (first === undefined) seen.set(name, store);
+    const entries = this.#knownDefinitions.all();
+    const storeByName = new Map<string, string>();
+    const duplicates = entries.flatMap(({ name, store }): RegistryProblem[] => {
+      const first = storeByName.get(name);
+      if (first === undefined) storeByName.set(name, store);
       if (Object.hasOwn(this.#config.clusters, name)) return [refusals.shadowedProblem(name, store)];
       return first === undefined ? [] : [refusals.duplicateProblem(name, store, first)];
     });
-    return [...[...this.#readProblems.values()].flat(), ...this.#opened.problems(entries), ...twice];
+    return [
+      ...[...this.#readProblems.values()].flat(),
+      ...this.#openedDefinitions.problems(entries),
+      ...duplicates,
+    ];
   }
 
   #findConfigured(name: string): RegisteredCluster | undefined {
@@ -258,18 +270,21 @@ class Registry implements ClusterRegistry {
       await this.#flushToRedis();
       const { entries, unread } = await ask();
       for (const entry of entries) {
-        const known = this.#known.get(entry.store, entry.name);
-        if (entry.version < (known?.version ?? 0)) continue;
+        const knownEntry = this.#knownDefinitions.get(entry.store, entry.name);
+        if (entry.version < (knownEntry?.version ?? 0)) continue;
         // Never take labels from Redis, because a Redis client could claim another team's backups with them.
-        this.#known.set({ ...entry, labels: entry.version === known?.version ? known.labels : undefined });
+        this.#knownDefinitions.set({
+          ...entry,
+          labels: entry.version === knownEntry?.version ? knownEntry.labels : undefined,
+        });
       }
       const versions = new Map(entries.map((entry) => [toCacheField(entry), entry.version]));
       const isMissing = (entry: RegistryEntry): boolean =>
         entry.version > (versions.get(toCacheField(entry)) ?? 0);
-      const behind = this.#stores.names.filter(
+      const outdatedStores = this.#stores.names.filter(
         (store) => !unread.includes(store) && concerned(store).some(isMissing),
       );
-      return { unread, behind };
+      return { unread, behind: outdatedStores };
     } catch (error) {
       if (!isJobsError(error) || !error.retryable) throw error;
       // Redis is unavailable. Use the remembered entries, and read the stores that this process has never
@@ -279,7 +294,7 @@ class Registry implements ClusterRegistry {
   }
 
   async #publish(entry: RegistryEntry): Promise<void> {
-    this.#known.set(entry);
+    this.#knownDefinitions.set(entry);
     this.#unsent.add(entry);
     try {
       await this.#flushToRedis();
@@ -304,28 +319,34 @@ class Registry implements ClusterRegistry {
    * so that a long outage does not delay every lookup.
    */
   async #searchStores(stores: readonly string[]): Promise<void> {
-    const due = this.#storesDueForRetry(stores);
-    const failed = due.filter((store) => this.#failedAt.has(store));
-    const others = due.filter((store) => !this.#failedAt.has(store));
-    await Promise.all([this.#syncStores(others), waitBriefly(this.#syncStores(failed))]);
+    const dueStores = this.#storesDueForRetry(stores);
+    const failed = dueStores.filter((store) => this.#failedAt.has(store));
+    const otherStores = dueStores.filter((store) => !this.#failedAt.has(store));
+    await Promise.all([this.#syncStores(otherStores), waitBriefly(this.#syncStores(failed))]);
   }
 
   /** Never rejects. A store's error is recorded as one of its problems. */
   async #syncStores(stores: readonly string[]): Promise<void> {
     await Promise.all(
       stores.map((store) => {
-        const reading =
-          this.#reading.get(store) ?? this.#syncStore(store).finally(() => this.#reading.delete(store));
-        this.#reading.set(store, reading);
-        return reading;
+        const pendingSync =
+          this.#pendingSyncs.get(store) ??
+          this.#syncStore(store).finally(() => this.#pendingSyncs.delete(store));
+        this.#pendingSyncs.set(store, pendingSync);
+        return pendingSync;
       }),
     );
   }
 
   async #syncStore(store: string): Promise<void> {
     try {
-      const opened = await this.#stores.open(store, 'read');
-      const problems = await syncDefinitionsFromStore(opened, this.#cache, this.#known, this.#warn);
+      const openedStore = await this.#stores.open(store, 'read');
+      const problems = await syncDefinitionsFromStore(
+        openedStore,
+        this.#cache,
+        this.#knownDefinitions,
+        this.#warn,
+      );
       this.#readProblems.set(store, problems);
       this.#readStores.add(store);
       this.#failedAt.delete(store);

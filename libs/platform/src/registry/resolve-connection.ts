@@ -71,13 +71,13 @@ export async function resolveAttachments(
 ): Promise<readonly string[]> {
   const { name, attach = [], origin } = definition;
   if (origin === 'configuration') return attach;
-  const found: string[] = [];
+  const files: string[] = [];
   for (const each of attach) {
     const file = await findSecret(secretsFolder, each, definition);
     if (!(await stat(file)).isFile()) throw unreadableSecretError(name, `a regular file at ${file}`);
-    found.push(file);
+    files.push(file);
   }
-  return found;
+  return files;
 }
 
 type Find = (file: string) => Promise<string>;
@@ -140,47 +140,47 @@ const MOUNTED_MS = 60_000;
 async function findSecret(
   folder: string,
   file: string,
-  { name: cluster, secretsFolder: own }: Pick<ConnectionFields, 'name' | 'secretsFolder'>,
+  { name: cluster, secretsFolder: clusterFolder }: Pick<ConnectionFields, 'name' | 'secretsFolder'>,
 ): Promise<string> {
   const outsideFolderError = (): PlatformError =>
     new PlatformError(
       'secret.outside-folder',
-      `The definition of the cluster ${JSON.stringify(cluster)} names a file outside of the folder for ${own === undefined ? '' : 'its '}secrets: ${full}`,
+      `The definition of the cluster ${JSON.stringify(cluster)} names a file outside of the folder for ${clusterFolder === undefined ? '' : 'its '}secrets: ${absolutePath}`,
       {
         advice:
-          own === undefined
+          clusterFolder === undefined
             ? 'Put the file below secrets.folder, and name it relative to that.'
             : 'Put the file below the secretsFolder of the API key that registers the cluster.',
-        context: { cluster, file, folder, own },
+        context: { cluster, file, folder, own: clusterFolder },
       },
     );
-  const full = path.resolve(folder, file);
-  const limit = path.resolve(folder, own ?? '');
-  if (path.isAbsolute(file) || !isInsideFolder(full, limit)) throw outsideFolderError();
-  let real: string;
+  const absolutePath = path.resolve(folder, file);
+  const limit = path.resolve(folder, clusterFolder ?? '');
+  if (path.isAbsolute(file) || !isInsideFolder(absolutePath, limit)) throw outsideFolderError();
+  let realPath: string;
   let root: string;
   let realLimit: string;
   try {
     [root, realLimit] = await Promise.all([realpath(folder), realpath(limit)]);
     // Continue from the resolved folder, because Kubernetes can repoint the folder's link at any time.
-    real = await realpath(path.join(realLimit, path.relative(limit, full)));
+    realPath = await realpath(path.join(realLimit, path.relative(limit, absolutePath)));
   } catch (cause) {
-    throw unreadableSecretError(cluster, `the file ${full}`, { cause, retryAfterMs: MOUNTED_MS });
+    throw unreadableSecretError(cluster, `the file ${absolutePath}`, { cause, retryAfterMs: MOUNTED_MS });
   }
-  if (!isInsideFolder(real, root) || !isInsideFolder(real, realLimit)) throw outsideFolderError();
+  if (!isInsideFolder(realPath, root) || !isInsideFolder(realPath, realLimit)) throw outsideFolderError();
   // Return the unresolved path, so that rotated certificates are picked up.
-  return full;
+  return absolutePath;
 }
 
 /** Pass `retryAfterMs` if the file may appear later. */
 function unreadableSecretError(
   cluster: string,
-  what: string,
+  description: string,
   { cause, retryAfterMs }: { readonly cause?: unknown; readonly retryAfterMs?: number } = {},
 ): PlatformError {
   return new PlatformError(
     'secret.unreadable',
-    `The cluster ${JSON.stringify(cluster)} needs ${what}, which cannot be read.`,
+    `The cluster ${JSON.stringify(cluster)} needs ${description}, which cannot be read.`,
     {
       advice: 'Make sure that it exists and that the service may read it.',
       context: { cluster, retryAfterMs },

@@ -97,17 +97,17 @@ export class SecretsCipher {
 
   /** @throws PlatformError `credentials.unreadable`; KlosetStoreError `key.needs-writer`, `key.epoch` */
   decryptCredentials(definition: ClusterDefinition, payload: SecretsPayload): Credentials {
-    const stored = definition.storedSecrets?.credentials;
-    if (stored === undefined) return {};
-    const encrypted = readVerifiedSecret(definition, payload, stored.sha256);
+    const storedCredentials = definition.storedSecrets?.credentials;
+    if (storedCredentials === undefined) return {};
+    const encrypted = readVerifiedSecret(definition, payload, storedCredentials.sha256);
     // Credentials that were stored before the key file was configured have no extra secret.
     for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
       try {
-        const plain = decryptForWriters(
-          this.#encryptionParams(definition, stored.epoch, extraSecret),
+        const plaintext = decryptForWriters(
+          this.#encryptionParams(definition, storedCredentials.epoch, extraSecret),
           encrypted,
         );
-        return JSON.parse(Buffer.from(plain).toString()) as Credentials;
+        return JSON.parse(Buffer.from(plaintext).toString()) as Credentials;
       } catch (error) {
         if (!(error instanceof KlosetStoreError) || error.code !== 'seal.does-not-open') throw error;
       }

@@ -33,12 +33,12 @@ export async function splitDefinitionAndEncryptSecrets(
   replaced: unknown,
   cipher: SecretsCipher,
 ): Promise<PreparedDefinition> {
-  const { credentials: given, attachments: files, ...plain } = request;
+  const { credentials: givenCredentials, attachments: files, ...plainFields } = request;
   const previous = tryParsePreviousDefinition(replaced);
   const oldPayload = readSecretsPayload(replaced);
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(request, author),
-    given,
+    givenCredentials,
     previous && { definition: previous, decrypt: () => cipher.decryptCredentials(previous, oldPayload) },
   );
   const attachments =
@@ -46,18 +46,18 @@ export async function splitDefinitionAndEncryptSecrets(
       ? cipher.extractAttachments(previous, oldPayload)
       : cipher.encryptAttachments(definition, files ?? []);
   const { storedSecrets, payload } = cipher.buildEncryptedPayload(definition, credentials, attachments);
-  const input = { ...plain, tls: plain.tls ?? (definition.tls && {}), storedSecrets };
+  const input = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
   // Some rules concern the combination with kept attachments.
   parseDefinition(input, author);
   return { input, payload, fallback: buildDefinitionForOlderReleases(input, author.secretsFolder, previous) };
 }
 
 /** A definition that this release cannot parse can still be replaced, but nothing of it is kept. */
-function tryParsePreviousDefinition(sealed: unknown): (ClusterDefinition & Author) | undefined {
-  if (sealed === undefined) return undefined;
-  const secretsFolder = readSecretsFolder(sealed);
+function tryParsePreviousDefinition(rawEnvelope: unknown): (ClusterDefinition & Author) | undefined {
+  if (rawEnvelope === undefined) return undefined;
+  const secretsFolder = readSecretsFolder(rawEnvelope);
   try {
-    return { ...parseDefinition(readUnverifiedDefinition(sealed), { secretsFolder }), secretsFolder };
+    return { ...parseDefinition(readUnverifiedDefinition(rawEnvelope), { secretsFolder }), secretsFolder };
   } catch (error) {
     if (error instanceof PlatformError) return undefined;
     throw error;

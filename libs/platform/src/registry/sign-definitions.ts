@@ -54,24 +54,26 @@ export async function listUnsignedDefinitions(
   keys: readonly KeyObject[],
 ): Promise<UnsignedDefinition[]> {
   const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-  const found: UnsignedDefinition[] = [];
+  const unsignedDefinitions: UnsignedDefinition[] = [];
   for (const id of ids) {
-    const stored = await readClusterDefinition(clusterById(store, ring, id));
-    const unsigned = stored === undefined ? undefined : toUnsignedDefinition(stored, ring, keys);
-    if (unsigned !== undefined) found.push(unsigned);
+    const storedDefinition = await readClusterDefinition(clusterById(store, ring, id));
+    const unsigned =
+      storedDefinition === undefined ? undefined : toUnsignedDefinition(storedDefinition, ring, keys);
+    if (unsigned !== undefined) unsignedDefinitions.push(unsigned);
   }
-  return found.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return unsignedDefinitions.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 function toUnsignedDefinition(
-  { name, number, created, definition: sealed }: StoredDefinition,
+  { name, number, created, definition: rawEnvelope }: StoredDefinition,
   ring: KeyRing,
   keys: readonly KeyObject[],
 ): UnsignedDefinition | undefined {
-  if (sealed === undefined || readSignedVersion(ring, name, sealed, keys) !== undefined) return undefined;
+  if (rawEnvelope === undefined || readSignedVersion(ring, name, rawEnvelope, keys) !== undefined)
+    return undefined;
   try {
-    const { data: reach } = reviewedFieldsSchema.safeParse(verifyAndReadDefinition(ring, name, sealed));
-    return reach === undefined ? undefined : { name, number, created, reach, sealed };
+    const { data: reach } = reviewedFieldsSchema.safeParse(verifyAndReadDefinition(ring, name, rawEnvelope));
+    return reach === undefined ? undefined : { name, number, created, reach, sealed: rawEnvelope };
   } catch (error) {
     // It needs a newer key epoch, so only a holder of that key can sign it.
     if (!(error instanceof KlosetStoreError)) throw error;

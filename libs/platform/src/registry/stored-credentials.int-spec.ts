@@ -91,12 +91,12 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
   it('cannot be decrypted with a maintenance key, and attachments not with a writer key either', async () => {
     const cluster = await openCluster();
     const payload = readSecretsPayload((await readClusterDefinition(cluster))!.definition);
-    const keeper = new SecretsCipher(
+    const maintenanceCipher = new SecretsCipher(
       createCredentialRing(issueMaintenanceCredential(place.main.bundle)),
       undefined,
     );
     const saved = (await registry.getFromStore('prod'))!;
-    expect(() => keeper.decryptCredentials(saved, payload)).toThrow('maintenance key');
+    expect(() => maintenanceCipher.decryptCredentials(saved, payload)).toThrow('maintenance key');
     const { encrypted } = (await read()).attachments[0]!;
     expect(() => decryptForOwner(cluster.ring, cluster.id, encrypted, 'a')).toThrow("owner's key");
     const plain = decryptForOwner(ownerRing(place.main.bundle), cluster.id, encrypted, 'a');
@@ -149,11 +149,11 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const cluster = await openCluster();
     const stored = (await readClusterDefinition(cluster))!.definition as DefinitionEnvelope;
     const moved = { ...(JSON.parse(stored.full!.text) as object), endpoints: ['other.example.net:2379'] };
-    const sealed = {
+    const rawEnvelope = {
       ...buildSignedEnvelope(cluster.ring, 'prod', moved),
       payload: readSecretsPayload(stored),
     };
-    await writeClusterDefinition(cluster, 'prod', { definition: sealed }, new Date());
+    await writeClusterDefinition(cluster, 'prod', { definition: rawEnvelope }, new Date());
     expect(await captureErrorCode(read())).toBe('credentials.unreadable');
   });
 

@@ -23,39 +23,39 @@ const AT_A_TIME = 8;
  * process writes meanwhile is kept: it has a higher version, or is read again.
  */
 export async function syncDefinitionsFromStore(
-  opened: OpenedStore,
+  openedStore: OpenedStore,
   copy: RegistryCache,
-  known: KnownDefinitions,
+  knownDefinitions: KnownDefinitions,
   warn: (sentence: string) => void,
 ): Promise<readonly RegistryProblem[]> {
-  const store = opened.config.name;
+  const store = openedStore.config.name;
   const copied = await readCachedEntries(store, copy, warn);
-  const remembered = new Map(known.listForStore(store).map((entry) => [entry.name, entry]));
-  const { entries, problems } = await readStoreDefinitions(opened);
-  const found = new Map(entries.map((entry) => [entry.name, entry]));
+  const rememberedEntries = new Map(knownDefinitions.listForStore(store).map((entry) => [entry.name, entry]));
+  const { entries, problems } = await readStoreDefinitions(openedStore);
+  const entriesByName = new Map(entries.map((entry) => [entry.name, entry]));
 
   // A higher cached version means either a concurrent write or a restored store. Reading again decides which.
   const doubtful = new Set(
-    [...remembered.values(), ...(copied?.values() ?? [])].flatMap(({ name, version }) =>
-      version > (found.get(name)?.version ?? -1) ? [name] : [],
+    [...rememberedEntries.values(), ...(copied?.values() ?? [])].flatMap(({ name, version }) =>
+      version > (entriesByName.get(name)?.version ?? -1) ? [name] : [],
     ),
   );
   for (const name of doubtful) {
-    const { entry } = await rereadClusterEntry(opened, name);
-    if (entry === undefined) found.delete(name);
-    else found.set(name, entry);
+    const { entry } = await rereadClusterEntry(openedStore, name);
+    if (entry === undefined) entriesByName.delete(name);
+    else entriesByName.set(name, entry);
   }
 
-  for (const name of new Set([...found.keys(), ...remembered.keys()])) {
-    const now = known.get(store, name);
-    if (now !== remembered.get(name)) continue;
-    const entry = found.get(name);
-    if (entry === undefined) known.delete(store, name);
-    else known.set(entry);
+  for (const name of new Set([...entriesByName.keys(), ...rememberedEntries.keys()])) {
+    const now = knownDefinitions.get(store, name);
+    if (now !== rememberedEntries.get(name)) continue;
+    const entry = entriesByName.get(name);
+    if (entry === undefined) knownDefinitions.delete(store, name);
+    else knownDefinitions.set(entry);
   }
   if (copied !== undefined) {
     try {
-      await updateRedisCache(copy, copied, found);
+      await updateRedisCache(copy, copied, entriesByName);
       await copy.markRead(store);
     } catch (error) {
       warnAboutRedis(error, store, warn);
@@ -67,15 +67,16 @@ export async function syncDefinitionsFromStore(
 async function updateRedisCache(
   copy: RegistryCache,
   copied: ReadonlyMap<string, CachedEntry>,
-  found: ReadonlyMap<string, RegistryEntry>,
+  entriesByName: ReadonlyMap<string, RegistryEntry>,
 ): Promise<void> {
-  for (const entry of found.values()) {
-    const old = copied.get(entry.name);
-    if (old?.raw === encodeEntry(entry)) continue;
-    if (old !== undefined && old.version > entry.version) await copy.exchange(old, entry);
+  for (const entry of entriesByName.values()) {
+    const oldEntry = copied.get(entry.name);
+    if (oldEntry?.raw === encodeEntry(entry)) continue;
+    if (oldEntry !== undefined && oldEntry.version > entry.version) await copy.exchange(oldEntry, entry);
     else await copy.put(entry);
   }
-  for (const old of copied.values()) if (!found.has(old.name)) await copy.exchange(old, undefined);
+  for (const oldEntry of copied.values())
+    if (!entriesByName.has(oldEntry.name)) await copy.exchange(oldEntry, undefined);
 }
 
 /** The store's entries in Redis, or undefined if Redis is unavailable. */
@@ -114,12 +115,12 @@ async function readStoreDefinitions({
   ring,
 }: OpenedStore): Promise<{ entries: RegistryEntry[]; problems: RegistryProblem[] }> {
   const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-  const read = await mapConcurrently(ids, AT_A_TIME, (id) =>
+  const results = await mapConcurrently(ids, AT_A_TIME, (id) =>
     readClusterEntry(config.name, clusterById(store, ring, id)),
   );
   return {
-    entries: read.flatMap(({ entry }) => entry ?? []),
-    problems: read.flatMap(({ problem }) => problem ?? []),
+    entries: results.flatMap(({ entry }) => entry ?? []),
+    problems: results.flatMap(({ problem }) => problem ?? []),
   };
 }
 
@@ -128,22 +129,22 @@ export async function readClusterEntry(
   store: string,
   cluster: Cluster,
 ): Promise<{ entry?: RegistryEntry; problem?: RegistryProblem }> {
-  const unreadableProblem = (name: string | undefined, why: string): RegistryProblem => ({
+  const unreadableProblem = (name: string | undefined, reason: string): RegistryProblem => ({
     kind: 'unreadable',
     store,
     cluster: name,
-    message: `The store ${store} has a definition of ${name === undefined ? `the cluster with the folder ${cluster.id}` : JSON.stringify(name)} that cannot be read: ${why}`,
+    message: `The store ${store} has a definition of ${name === undefined ? `the cluster with the folder ${cluster.id}` : JSON.stringify(name)} that cannot be read: ${reason}`,
   });
   try {
-    const found = await readClusterDefinition(cluster);
-    if (found === undefined) return {};
-    const { name, number, definition, removed, unreadable: newer } = found;
+    const storedDefinition = await readClusterDefinition(cluster);
+    if (storedDefinition === undefined) return {};
+    const { name, number, definition, removed, unreadable: newerUnreadable } = storedDefinition;
     const problem =
-      newer.length === 0
+      newerUnreadable.length === 0
         ? undefined
         : unreadableProblem(
             name,
-            `configuration ${newer.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
+            `configuration ${newerUnreadable.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
           );
     // A CLI backup stores only the cluster's name, without a definition.
     if (!removed && definition === undefined) return { problem };

@@ -72,8 +72,8 @@ export class KnownDefinitions {
     const home = readOriginalStoreName(sealed);
     if (home === store) return false;
     const sources = this.#sources(store);
-    const known = home === undefined ? undefined : this.#stores.get(home);
-    if (known !== undefined) return known.has(name) || sources.includes(home!);
+    const homeStore = home === undefined ? undefined : this.#stores.get(home);
+    if (homeStore !== undefined) return homeStore.has(name) || sources.includes(home!);
     // The home store has been renamed in the configuration.
     return sources.some(
       (source) => this.#stores.get(source)?.has(name) === true && !this.#sources(source).includes(store),
@@ -81,7 +81,7 @@ export class KnownDefinitions {
   }
 }
 
-interface Opened {
+interface OpenedDefinition {
   readonly text: string;
   readonly result: RegisteredCluster | RegistryProblem;
 }
@@ -93,7 +93,7 @@ interface Opened {
 export class OpenedDefinitions {
   readonly #stores: StorePool;
   readonly #keys: DefinitionKeys;
-  readonly #opened = new Map<string, Opened>();
+  readonly #openedDefinitions = new Map<string, OpenedDefinition>();
 
   constructor(stores: StorePool, keys: DefinitionKeys) {
     this.#stores = stores;
@@ -107,9 +107,9 @@ export class OpenedDefinitions {
   async open(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
     const field = toCacheField(entry);
     const text = encodeEntry(entry);
-    const before = this.#opened.get(field);
+    const before = this.#openedDefinitions.get(field);
     const result = before?.text === text ? before.result : await this.#verify(entry);
-    this.#opened.set(field, { text, result });
+    this.#openedDefinitions.set(field, { text, result });
     return 'kind' in result ? undefined : result;
   }
 
@@ -127,7 +127,7 @@ export class OpenedDefinitions {
   /** The recorded problems of the entries that have not changed since they were opened. */
   problems(entries: readonly RegistryEntry[]): RegistryProblem[] {
     return entries.flatMap((entry) => {
-      const before = this.#opened.get(toCacheField(entry));
+      const before = this.#openedDefinitions.get(toCacheField(entry));
       return before !== undefined && before.text === encodeEntry(entry) && 'kind' in before.result
         ? [before.result]
         : [];
@@ -164,10 +164,10 @@ function verifyEntryWithStoreKey(
   isSigned: boolean,
 ): RegisteredCluster | RegistryProblem {
   try {
-    const plain = verifyAndReadDefinition(ring, entry.name, entry.sealed);
-    if (plain === undefined)
+    const definitionInput = verifyAndReadDefinition(ring, entry.name, entry.sealed);
+    if (definitionInput === undefined)
       return ignoredDefinitionProblem(entry, 'it was not signed with a key of the store.');
-    return parseRegistryEntry(entry, plain, isSigned);
+    return parseRegistryEntry(entry, definitionInput, isSigned);
   } catch (error) {
     if (!isKlosetError(error)) throw error;
     return ignoredDefinitionProblem(entry, describeError(error));
@@ -176,13 +176,13 @@ function verifyEntryWithStoreKey(
 
 function parseRegistryEntry(
   entry: RegistryEntry,
-  plain: unknown,
+  definitionInput: unknown,
   isSigned: boolean | undefined,
 ): RegisteredCluster | RegistryProblem {
   const { store, name, version, sealed } = entry;
   const secretsFolder = readSecretsFolder(sealed);
   try {
-    const definition = parseDefinition(plain, { secretsFolder });
+    const definition = parseDefinition(definitionInput, { secretsFolder });
     if (definition.name !== name) return ignoredDefinitionProblem(entry, 'it belongs to another cluster.');
     // Use the current store name, because the store may have been renamed in the configuration.
     return { ...definition, store, version, secretsFolder, isSigned };
@@ -192,18 +192,19 @@ function parseRegistryEntry(
   }
 }
 
-function ignoredDefinitionProblem({ store, name }: RegistryEntry, why: string): RegistryProblem {
+function ignoredDefinitionProblem({ store, name }: RegistryEntry, reason: string): RegistryProblem {
   return {
     kind: 'unreadable',
     store,
     cluster: name,
-    message: `The definition of ${JSON.stringify(name)} for the store ${store} is ignored: ${why}`,
+    message: `The definition of ${JSON.stringify(name)} for the store ${store} is ignored: ${reason}`,
   };
 }
 
 /** The store that a definition was written for, by the name that it had then. */
-function readOriginalStoreName(sealed: unknown): string | undefined {
-  const plain = readUnverifiedDefinition(sealed);
-  if (typeof plain !== 'object' || plain === null || !('store' in plain)) return undefined;
-  return typeof plain.store === 'string' ? plain.store : undefined;
+function readOriginalStoreName(rawEnvelope: unknown): string | undefined {
+  const definitionInput = readUnverifiedDefinition(rawEnvelope);
+  if (typeof definitionInput !== 'object' || definitionInput === null || !('store' in definitionInput))
+    return undefined;
+  return typeof definitionInput.store === 'string' ? definitionInput.store : undefined;
 }

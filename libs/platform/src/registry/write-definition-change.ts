@@ -46,39 +46,51 @@ export async function writeDefinitionChange(
   if (change !== 'removed' && keys.isRequired && keys.signing === undefined)
     throw refusals.noSigningKeyError(name);
   const cluster = clusterByName(store, ring, name);
-  for (let tries = 1; ; tries += 1) {
-    const found = await readClusterDefinition(cluster);
+  for (let attempt = 1; ; attempt += 1) {
+    const storedDefinition = await readClusterDefinition(cluster);
     // A definition without a valid signature for its number counts as absent.
     const version =
-      found === undefined || !(await isAuthenticDefinition(cluster, found, keys)) ? 0 : found.number;
+      storedDefinition === undefined || !(await isAuthenticDefinition(cluster, storedDefinition, keys))
+        ? 0
+        : storedDefinition.number;
     if (expected === 'new' && version > 0) throw refusals.clusterExistsError(name);
     if (version === 0 && typeof expected === 'number') throw refusals.unknownClusterError(name);
-    if (change === 'removed' && found?.definition === undefined) throw refusals.unknownClusterError(name);
+    if (change === 'removed' && storedDefinition?.definition === undefined)
+      throw refusals.unknownClusterError(name);
     if (typeof expected === 'number' && expected !== version) throw refusals.versionConflictError(name);
-    const prepared =
-      change === 'removed' ? undefined : await change.prepare(version > 0 ? found?.definition : undefined);
-    let sealed: DefinitionEnvelope | undefined;
+    const preparedChange =
+      change === 'removed'
+        ? undefined
+        : await change.prepare(version > 0 ? storedDefinition?.definition : undefined);
+    let envelope: DefinitionEnvelope | undefined;
     const signForVersion = (number: number): unknown => {
-      if (change === 'removed' || prepared === undefined) return undefined;
+      if (change === 'removed' || preparedChange === undefined) return undefined;
       const { author } = change;
       const isSigning = keys.signing !== undefined && author.isSigned !== false;
       const signing = isSigning ? { key: keys.signing, number } : undefined;
-      sealed = buildSignedEnvelope(ring, name, prepared.input, author, signing, prepared.fallback);
-      return { ...sealed, payload: prepared.payload };
+      envelope = buildSignedEnvelope(
+        ring,
+        name,
+        preparedChange.input,
+        author,
+        signing,
+        preparedChange.fallback,
+      );
+      return { ...envelope, payload: preparedChange.payload };
     };
     try {
-      const written = await writeClusterDefinition(
+      const writeResult = await writeClusterDefinition(
         cluster,
         name,
         change === 'removed' ? 'removed' : signForVersion,
         now,
-        found?.number ?? 0,
+        storedDefinition?.number ?? 0,
       );
-      const labels = change === 'removed' ? { labels: readLabels(found?.definition) } : {};
-      return { store: config.name, name, version: written, sealed, ...labels };
+      const labels = change === 'removed' ? { labels: readLabels(storedDefinition?.definition) } : {};
+      return { store: config.name, name, version: writeResult, sealed: envelope, ...labels };
     } catch (error) {
       if (!(error instanceof KlosetStoreError) || error.code !== 'store.conflict') throw error;
-      if (typeof expected === 'number' || tries >= MAX_ATTEMPTS) throw refusals.versionConflictError(name);
+      if (typeof expected === 'number' || attempt >= MAX_ATTEMPTS) throw refusals.versionConflictError(name);
       // Retry. An unconditional write goes on top of the other one, and a creation fails in the check above.
     }
   }
@@ -86,12 +98,12 @@ export async function writeDefinitionChange(
 
 async function isAuthenticDefinition(
   cluster: Cluster,
-  { name, number: version, definition: sealed }: StoredDefinition,
+  { name, number: version, definition: rawEnvelope }: StoredDefinition,
   keys: DefinitionKeys,
 ): Promise<boolean> {
   const { ring } = cluster;
-  if (!keys.isRequired) return verifyAndReadDefinition(ring, name, sealed) !== undefined;
-  const signedFor = readSignedVersion(ring, name, sealed, keys.known);
+  if (!keys.isRequired) return verifyAndReadDefinition(ring, name, rawEnvelope) !== undefined;
+  const signedFor = readSignedVersion(ring, name, rawEnvelope, keys.known);
   if (signedFor === undefined || signedFor === version) return signedFor !== undefined;
-  return isRewrittenByBackup(cluster, { version, sealed }, signedFor, keys);
+  return isRewrittenByBackup(cluster, { version, sealed: rawEnvelope }, signedFor, keys);
 }

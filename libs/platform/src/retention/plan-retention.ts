@@ -51,9 +51,9 @@ export async function planRetention(
   const schedule = definition?.store === store ? definition.schedule : undefined;
   const every = schedule === undefined ? undefined : shortestInterval(schedule);
   const plan = await planForget(cluster, { rules, every, signal });
-  const wanted = await findPendingReplication(context, { store, definition, every }, plan, signal);
-  if (wanted.size === 0) return { rules, plan };
-  return { rules, plan: await planForget(cluster, { rules, every, wantedElsewhere: wanted, signal }) };
+  const pendingIds = await findPendingReplication(context, { store, definition, every }, plan, signal);
+  if (pendingIds.size === 0) return { rules, plan };
+  return { rules, plan: await planForget(cluster, { rules, every, wantedElsewhere: pendingIds, signal }) };
 }
 
 /**
@@ -74,9 +74,9 @@ async function findPendingReplication(
   { cluster, decisions }: Pick<ForgetPlan, 'cluster' | 'decisions'>,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const wanted = new Set<string>();
-  const going = decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  if (going.length === 0) return wanted;
+  const pendingIds = new Set<string>();
+  const expiringIds = decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
+  if (expiringIds.length === 0) return pendingIds;
   for (const target of config.stores[store]!.replicateTo) {
     const inTarget = new Map<string, Candidate>();
     const { storage } = await stores.openWithoutKey(target);
@@ -87,21 +87,21 @@ async function findPendingReplication(
       // Its proof cannot be read without a key.
       inTarget.set(id, { id, time: timeOfId(id), arrived: modified, worth: 1 });
     }
-    const missing = going.filter((id) => !inTarget.has(id));
+    const missing = expiringIds.filter((id) => !inTarget.has(id));
     if (missing.length === 0) continue;
     const rules = selectRetentionRules(config, target, definition);
     for (const { snapshot } of decisions) inTarget.set(snapshot.id, toRetentionCandidate(snapshot));
-    const kept =
+    const keptInTarget =
       rules === undefined ? undefined : chooseSnapshotsToKeep([...inTarget.values()], rules, { every });
-    for (const id of missing) if (kept?.has(id) !== false) wanted.add(id);
+    for (const id of missing) if (keptInTarget?.has(id) !== false) pendingIds.add(id);
   }
-  return wanted;
+  return pendingIds;
 }
 
 /** Treats the snapshot as if it had arrived in the target on time. */
 function toRetentionCandidate({ id, time, proof }: SnapshotSummary): Candidate {
-  const taken = new Date(time);
-  return { id, time: taken, arrived: taken, worth: proof === 'proven' ? 2 : 1 };
+  const takenAt = new Date(time);
+  return { id, time: takenAt, arrived: takenAt, worth: proof === 'proven' ? 2 : 1 };
 }
 
 /**
@@ -127,23 +127,23 @@ export function selectRetentionRules(
 }
 
 /** A policy that keeps everything that either policy keeps. */
-function mergeRules(one: RetentionRules, other: RetentionRules): RetentionRules {
+function mergeRules(first: RetentionRules, second: RetentionRules): RetentionRules {
   const largerKeepCount = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
   return {
-    last: largerKeepCount(one.last, other.last),
-    hourly: largerKeepCount(one.hourly, other.hourly),
-    daily: largerKeepCount(one.daily, other.daily),
-    weekly: largerKeepCount(one.weekly, other.weekly),
-    monthly: largerKeepCount(one.monthly, other.monthly),
-    yearly: largerKeepCount(one.yearly, other.yearly),
-    within: toHours(one.within) >= toHours(other.within) ? one.within : other.within,
-    timeZone: one.timeZone,
+    last: largerKeepCount(first.last, second.last),
+    hourly: largerKeepCount(first.hourly, second.hourly),
+    daily: largerKeepCount(first.daily, second.daily),
+    weekly: largerKeepCount(first.weekly, second.weekly),
+    monthly: largerKeepCount(first.monthly, second.monthly),
+    yearly: largerKeepCount(first.yearly, second.yearly),
+    within: toHours(first.within) >= toHours(second.within) ? first.within : second.within,
+    timeZone: first.timeZone,
   };
 }
 
-function toHours(within = ''): number {
+function toHours(duration = ''): number {
   const numbers = ['y', 'm', 'd', 'h'].map((unit) =>
-    Number(new RegExp(`(\\d+)${unit}`).exec(within)?.[1] ?? 0),
+    Number(new RegExp(`(\\d+)${unit}`).exec(duration)?.[1] ?? 0),
   );
   const [years, months, days, hours] = numbers as [number, number, number, number];
   return (years * 365.25 + months * 30.5 + days) * 24 + hours;

@@ -57,14 +57,14 @@ export interface Stop {
 
 /** @param drainMs between `asked` and `now` */
 export function createShutdownController(drainMs: number): Stop {
-  const asked = new AbortController();
+  const stopRequest = new AbortController();
   const now = new AbortController();
   return {
-    asked: asked.signal,
+    asked: stopRequest.signal,
     now: now.signal,
     ask() {
-      if (asked.signal.aborted) return;
-      asked.abort();
+      if (stopRequest.signal.aborted) return;
+      stopRequest.abort();
       setTimeout(() => now.abort(), drainMs).unref();
     },
   };

@@ -61,7 +61,7 @@ export async function checkDependencies(
   });
   const { api, definitions, webhooks, clusters } = config;
   const hasKeys = (definitions.signingKeyFile ?? definitions.publicKeyFile) !== undefined;
-  const tries: (readonly [DependencyResult['kind'], string | undefined, () => Promise<unknown>])[] = [
+  const checks: (readonly [DependencyResult['kind'], string | undefined, () => Promise<unknown>])[] = [
     ['redis', undefined, () => checkRedis(config)],
     ...(hasKeys
       ? [['definitions', undefined, asAsync(() => readDefinitionKeys('api', config))] as const]
@@ -78,7 +78,7 @@ export async function checkDependencies(
     ),
   ];
   try {
-    return await mapConcurrently(tries, AT_ONCE, async ([kind, name, attempt]) => {
+    return await mapConcurrently(checks, AT_ONCE, async ([kind, name, attempt]) => {
       options.signal?.throwIfAborted();
       try {
         await withTimeout(attempt(), TIMEOUT_MS, noAnswerError);
@@ -86,7 +86,7 @@ export async function checkDependencies(
       } catch (error) {
         return { kind, name, error };
       }
-    }).then((reached) => reached.filter((each) => !isMissingDefaultRedis(each, config, options)));
+    }).then((results) => results.filter((each) => !isMissingDefaultRedis(each, config, options)));
   } finally {
     await stores.close();
   }
@@ -113,15 +113,15 @@ function noAnswerError(ms: number): KlosetError {
   });
 }
 
-async function checkRedis({ redis: given }: Configuration): Promise<void> {
-  const { url, prefix, allowNoPersistence } = given;
-  let why: Error | undefined;
+async function checkRedis({ redis: redisConfig }: Configuration): Promise<void> {
+  const { url, prefix, allowNoPersistence } = redisConfig;
+  let firstError: Error | undefined;
   const redis = connectRedis({
     url,
     prefix,
-    ...redisTlsOptions(given),
+    ...redisTlsOptions(redisConfig),
     failFast: true,
-    onError: (error) => (why ??= error),
+    onError: (error) => (firstError ??= error),
   });
   try {
     // As at service startup, this command detects login errors and Redis Cluster redirects.
@@ -129,7 +129,7 @@ async function checkRedis({ redis: given }: Configuration): Promise<void> {
     await assertRedisPolicy(redis.client, { allowNoPersistence });
   } catch (error) {
     // The connection's own error is more specific than the failed command's.
-    throw why ?? error;
+    throw firstError ?? error;
   } finally {
     await redis.close();
   }
@@ -142,19 +142,23 @@ async function openStore(
   { onWarning }: ReachOptions,
 ): Promise<void> {
   await stores.openWithoutKey(name);
-  for (const need of ['backup', 'keep', 'decrypt'] as const)
-    if (stores.can(name, need)) await stores.open(name, need);
+  for (const purpose of ['backup', 'keep', 'decrypt'] as const)
+    if (stores.can(name, purpose)) await stores.open(name, purpose);
   if (!stores.can(name, 'backup')) return;
   const { ring } = await stores.open(name, 'backup');
-  const only = ring.clusterOnly?.name;
-  if (only === undefined) return;
-  const other = Object.values(clusters).find((cluster) => cluster.store === name && cluster.name !== only);
-  const what = `writer key is valid only for the cluster ${JSON.stringify(only)}`;
-  if (other !== undefined) {
-    const message = `Its ${what}, not for ${JSON.stringify(other.name)}.`;
+  const onlyCluster = ring.clusterOnly?.name;
+  if (onlyCluster === undefined) return;
+  const otherCluster = Object.values(clusters).find(
+    (cluster) => cluster.store === name && cluster.name !== onlyCluster,
+  );
+  const problem = `writer key is valid only for the cluster ${JSON.stringify(onlyCluster)}`;
+  if (otherCluster !== undefined) {
+    const message = `Its ${problem}, not for ${JSON.stringify(otherCluster.name)}.`;
     throw new KlosetError('key.wrong-cluster', message, { advice: WIDER_KEY_NEEDED });
   }
-  onWarning(`${name}: its ${what}, so no other cluster can be registered in this store. ${WIDER_KEY_NEEDED}`);
+  onWarning(
+    `${name}: its ${problem}, so no other cluster can be registered in this store. ${WIDER_KEY_NEEDED}`,
+  );
 }
 
 /** Checks that the provider's issuer matches the configuration, without signing in. */
@@ -174,11 +178,11 @@ async function checkOpenId({
   );
   const discovery = (await answer.json().catch(() => undefined)) as { readonly issuer?: unknown } | undefined;
   if (answer.ok && discovery?.issuer === issuer) return;
-  const named =
+  const issuerText =
     typeof discovery?.issuer === 'string'
       ? `The provider calls itself ${discovery.issuer}.`
       : `${address} is not an OpenID Connect discovery document.`;
-  throw new KlosetError('openid.other-issuer', named, {
+  throw new KlosetError('openid.other-issuer', issuerText, {
     advice: 'Set api.openid.issuer to exactly the issuer that the provider reports.',
   });
 }

@@ -48,8 +48,15 @@ export async function createServiceInfrastructure({
     const { url, urlFile, prefix } = config.redis;
     const readUrl = urlFile === undefined ? undefined : () => readSecretSync(urlFile, 'redis.urlFile');
     const { source } = config.events;
-    const given = { url, readUrl, prefix, source, name: service, ...redisTlsOptions(config.redis) };
-    return connectWithLogging(log, (onError) => connectRedis({ ...given, failFast, onError }));
+    const connectionOptions = {
+      url,
+      readUrl,
+      prefix,
+      source,
+      name: service,
+      ...redisTlsOptions(config.redis),
+    };
+    return connectWithLogging(log, (onError) => connectRedis({ ...connectionOptions, failFast, onError }));
   };
   const redis = connect(false);
   let fastRedis = runsApi(service) ? connect(true) : undefined;
@@ -101,13 +108,13 @@ function toCacheOptions({ cacheFolder, cacheBytes }: Configuration['limits']): S
 export function redisTlsOptions({ tls }: Configuration['redis']): Pick<ConnectRedisOptions, 'tls'> {
   if (tls === undefined) return {};
   const { serverName, insecureSkipVerify } = tls;
-  const read = (key: 'caFile' | 'certFile' | 'keyFile'): string | undefined =>
+  const readPem = (key: 'caFile' | 'certFile' | 'keyFile'): string | undefined =>
     tls[key] === undefined ? undefined : normalizePem(readSecretSync(tls[key], `redis.tls.${key}`));
   return {
     tls: () => ({
-      ca: read('caFile'),
-      cert: read('certFile'),
-      key: read('keyFile'),
+      ca: readPem('caFile'),
+      cert: readPem('certFile'),
+      key: readPem('keyFile'),
       ...(serverName === undefined ? {} : { servername: serverName }),
       rejectUnauthorized: !insecureSkipVerify,
     }),
@@ -126,11 +133,11 @@ function connectWithLogging(
   connect: (onError: (error: Error) => void) => RedisHandle,
 ): RedisHandle {
   let state: 'new' | 'ready' | 'lost' = 'new';
-  let toldAt = -Infinity;
+  let loggedAt = -Infinity;
   const handle = connect((error) => {
-    if (state === 'new' || (state === 'lost' && performance.now() - toldAt < REPEAT_MS)) return;
+    if (state === 'new' || (state === 'lost' && performance.now() - loggedAt < REPEAT_MS)) return;
     state = 'lost';
-    toldAt = performance.now();
+    loggedAt = performance.now();
     log.warn('The connection to Redis is lost. Reconnecting.', { redis: handle.address, error });
   });
   handle.client.on('ready', () => {

@@ -28,10 +28,10 @@ export function readDefinitionKeys(
   { definitions: { signingKeyFile, publicKeyFile } }: Pick<Configuration, 'definitions'>,
 ): DefinitionKeys {
   if (!usesDefinitions(service)) return NO_DEFINITION_KEYS;
-  const read = (file: string | undefined, key: string): string | undefined =>
+  const readOptionalSecret = (file: string | undefined, key: string): string | undefined =>
     file === undefined ? undefined : readSecretSync(file, `definitions.${key}`);
   return parseDefinitionKeys(
-    runsApi(service) ? read(signingKeyFile, 'signingKeyFile') : undefined,
-    read(publicKeyFile, 'publicKeyFile'),
+    runsApi(service) ? readOptionalSecret(signingKeyFile, 'signingKeyFile') : undefined,
+    readOptionalSecret(publicKeyFile, 'publicKeyFile'),
   );
 }

@@ -55,8 +55,8 @@ function listUsedStores({
   stores,
 }: Pick<Boot, 'service' | 'config' | 'stores'>): readonly string[] {
   const { snapshot, storage, maintenance, drill } = config.workers;
-  const filterServedStores = (only: readonly string[] | undefined): readonly string[] =>
-    stores.names.filter((name) => only?.includes(name) ?? true);
+  const filterServedStores = (selectedStores: readonly string[] | undefined): readonly string[] =>
+    stores.names.filter((name) => selectedStores?.includes(name) ?? true);
   switch (service) {
     case 'api':
     case 'embedded':

@@ -17,8 +17,8 @@ export function reloadOnChange(
   { config, live, log, metrics, stop }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'stop'>,
   load: () => Configuration | Promise<Configuration>,
 ): () => void {
-  let seen: string | undefined;
-  let loaded: string | undefined;
+  let seenVersion: string | undefined;
+  let loadedVersion: string | undefined;
 
   async function reload(isRequested: boolean): Promise<void> {
     try {
@@ -40,12 +40,12 @@ export function reloadOnChange(
   async function reloadIfChanged(isRequested: boolean): Promise<void> {
     const version = await readFileFingerprint(config.file);
     // A file that is still being written can be valid and lack half of the clusters.
-    const isSettled = version === seen;
-    seen = version;
+    const isSettled = version === seenVersion;
+    seenVersion = version;
     if (version === undefined) {
       if (isRequested) log.warn('The configuration is not a regular file, and cannot be reloaded.');
-    } else if (isRequested || (isSettled && version !== loaded)) {
-      loaded = version;
+    } else if (isRequested || (isSettled && version !== loadedVersion)) {
+      loadedVersion = version;
       await reload(isRequested);
     }
   }

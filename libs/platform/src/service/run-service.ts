@@ -63,19 +63,19 @@ async function bootAndServe(
     graceMs,
     reload: reloadOnChange(boot, () => loadConfiguration(config.file, env)),
   });
-  const running = await startService(boot, moduleFactory, createApplication);
-  if (running.app !== undefined) logStartup(boot);
-  await serveUntilStopped(boot, running);
+  const runningService = await startService(boot, moduleFactory, createApplication);
+  if (runningService.app !== undefined) logStartup(boot);
+  await serveUntilStopped(boot, runningService);
   return 0;
 }
 
 /** Waits for a shutdown request and then stops the service. */
-export async function serveUntilStopped(boot: Boot, running: RunningService): Promise<void> {
+export async function serveUntilStopped(boot: Boot, runningService: RunningService): Promise<void> {
   // With NODE_COMPILE_CACHE, Node writes the cache only at a normal exit, which a killed service never
   // reaches.
   flushCompileCache();
   await whenAborted(boot.stop.asked);
-  await running.stop();
+  await runningService.stop();
   boot.log.info('Ended.');
 }
 

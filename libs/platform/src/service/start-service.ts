@@ -47,8 +47,8 @@ export async function startService(
       () => boot.close(),
     );
   };
-  let ending: Promise<void> | undefined;
-  const stop = (): Promise<void> => (ending ??= shutDown());
+  let shutdown: Promise<void> | undefined;
+  const stop = (): Promise<void> => (shutdown ??= shutDown());
   try {
     ops = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
     log.info('Health and metrics are served.', { host: config.ops.host, port: ops.port });
@@ -62,8 +62,8 @@ export async function startService(
     if (isRedisReady) app = await createApplication(moduleFactory(boot), boot);
     return { app, ops, stop };
   } catch (error) {
-    await stop().catch((later: unknown) =>
-      log.warn('Cleanup after the failed start was incomplete.', { error: later }),
+    await stop().catch((laterError: unknown) =>
+      log.warn('Cleanup after the failed start was incomplete.', { error: laterError }),
     );
     throw error;
   }
@@ -119,12 +119,12 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
   const first = setTimeout(logWaiting, TRY_EACH_MS);
   const each = setInterval(logWaiting, SAY_EACH_MS);
   try {
-    const ended = whenAborted(stop.asked).then(() => 'ended' as const);
+    const stopOutcome = whenAborted(stop.asked).then(() => 'ended' as const);
     for (;;) {
-      const found = await Promise.race([ended, probeRedis(boot)]);
-      if (found === 'good' || found === 'ended') return found === 'good';
-      reason = found;
-      await Promise.race([ended, sleep(TRY_EACH_MS)]);
+      const probeResult = await Promise.race([stopOutcome, probeRedis(boot)]);
+      if (probeResult === 'good' || probeResult === 'ended') return probeResult === 'good';
+      reason = probeResult;
+      await Promise.race([stopOutcome, sleep(TRY_EACH_MS)]);
     }
   } finally {
     clearTimeout(first);

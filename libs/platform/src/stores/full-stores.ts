@@ -47,10 +47,10 @@ export class FullStores {
 
   /** If the store is marked as full, tries a write as large as the one that failed. Success emits `store.writable`. */
   async recheck(store: string, open: () => Promise<Storage>): Promise<void> {
-    const full = await this.get(store);
-    if (full === undefined) return;
+    const fullRecord = await this.get(store);
+    if (fullRecord === undefined) return;
     try {
-      await probeWrite(await open(), 'clusters/', full.bytes);
+      await probeWrite(await open(), 'clusters/', fullRecord.bytes);
     } catch (error) {
       if (isStorageError(error) && error.code === 'storage.full') return;
       throw error;

@@ -33,13 +33,13 @@ export function observedStorage(storage: Storage, report: ReportRequest): Storag
     request: () => Promise<T>,
     bytes?: number,
   ): Promise<T> {
-    const began = performance.now();
+    const startedAt = performance.now();
     try {
       const result = await request();
-      report(operation, performance.now() - began);
+      report(operation, performance.now() - startedAt);
       return result;
     } catch (error) {
-      if (options.signal?.aborted !== true) report(operation, performance.now() - began, error, bytes);
+      if (options.signal?.aborted !== true) report(operation, performance.now() - startedAt, error, bytes);
       throw error;
     }
   }
@@ -49,15 +49,15 @@ export function observedStorage(storage: Storage, report: ReportRequest): Storag
     let ms = 0;
     const state = { failed: false };
     const next = async (): Promise<IteratorResult<ObjectInfo>> => {
-      const began = performance.now();
+      const startedAt = performance.now();
       try {
         return await objects.next();
       } catch (error) {
         state.failed = true;
-        if (options?.signal?.aborted !== true) report('list', ms + performance.now() - began, error);
+        if (options?.signal?.aborted !== true) report('list', ms + performance.now() - startedAt, error);
         throw error;
       } finally {
-        ms += performance.now() - began;
+        ms += performance.now() - startedAt;
       }
     };
     try {

@@ -76,31 +76,31 @@ export class PooledStore {
     });
   }
 
-  hasKeyFor(need: StoreNeed): boolean {
-    return this.#keys.hasKeyFor(need);
+  hasKeyFor(purpose: StoreNeed): boolean {
+    return this.#keys.hasKeyFor(purpose);
   }
 
   async keyWithoutStore(): Promise<KeyRing> {
     return (await this.#keys.ringWithoutStore()) ?? (await this.open('read')).ring;
   }
 
-  async open(need: StoreNeed): Promise<OpenedStore> {
+  async open(purpose: StoreNeed): Promise<OpenedStore> {
     const store = await this.openWithoutKey();
-    const ring = await this.#withTimeout(this.#keys.openKeyRing(store, need));
+    const ring = await this.#withTimeout(this.#keys.openKeyRing(store, purpose));
     await store.restoreRootFiles?.();
     const { config } = this;
     // A restore may fall back to older versions of objects that were overwritten or deleted.
-    if (need !== 'decrypt') return { config, store, ring, storage: store.storage };
+    if (purpose !== 'decrypt') return { config, store, ring, storage: store.storage };
     return { config, store: { ...store, onRecovered: this.#warnRecovered }, ring, storage: store.storage };
   }
 
   async openWithoutKey(): Promise<Store> {
-    const mine = (this.#opening ??= this.#openStore(this.#retrying));
+    const ownOpening = (this.#opening ??= this.#openStore(this.#retrying));
     try {
-      return await this.#withTimeout(mine);
+      return await this.#withTimeout(ownOpening);
     } catch (error) {
       // Keep waiting on an attempt that hangs instead of starting another, because it may still succeed.
-      if (this.#opening === mine && !isHanging(error)) this.#opening = undefined;
+      if (this.#opening === ownOpening && !isHanging(error)) this.#opening = undefined;
       throw error;
     }
   }
@@ -129,8 +129,8 @@ export class PooledStore {
       warn: this.#warn,
       expectedIds: () => Promise.resolve(this.#id === undefined ? [] : [this.#id]),
     });
-    const elsewhere = describeEndpointOverride(storage);
-    if (elsewhere !== undefined) this.#warn(elsewhere);
+    const endpointOverride = describeEndpointOverride(storage);
+    if (endpointOverride !== undefined) this.#warn(endpointOverride);
     this.#id ??= store.id;
     if (store.id !== this.#id) throw this.#storeReplacedError(store.id);
     return store;
@@ -153,14 +153,14 @@ export class PooledStore {
     return withTimeout(work, this.#giveUpAfterMs * 2, (ms) => storeHangsError(this.config.name, ms));
   }
 
-  #storeReplacedError(found: string): PlatformError {
+  #storeReplacedError(actualId: string): PlatformError {
     const { name, id } = this.config;
-    const instead = id === undefined ? 'start the services again' : `set stores.${name}.id to its id`;
+    const remedy = id === undefined ? 'start the services again' : `set stores.${name}.id to its id`;
     return new PlatformError(
       'store.changed',
-      `The store ${name} was replaced by a different store: its id was ${this.#id!}, and now it is ${found}.`,
+      `The store ${name} was replaced by a different store: its id was ${this.#id!}, and now it is ${actualId}.`,
       {
-        advice: `Check what is mounted or served there. If the new store is intended, ${instead}.`,
+        advice: `Check what is mounted or served there. If the new store is intended, ${remedy}.`,
         context: { store: name },
       },
     );

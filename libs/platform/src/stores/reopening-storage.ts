@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/storage';
 
 /** After these errors the connection or mount cannot be trusted, so the storage is reopened. */
-const LOST: readonly StorageErrorCode[] = [
+const CONNECTION_LOST_CODES: readonly StorageErrorCode[] = [
   'storage.closed',
   'storage.missing',
   'storage.not-a-folder',
@@ -32,25 +32,31 @@ export function reopeningStorage(
   onCloseFailed: (error: unknown) => void,
 ): Storage {
   let opening: Promise<Storage> | undefined;
-  let opened: Storage | undefined;
+  let openedStorage: Storage | undefined;
   let isClosed = false;
   /** The requests in flight, which `close` waits for. */
   const underWay = new Set<Promise<unknown>>();
 
   async function getOrOpenStorage(): Promise<Storage> {
     if (isClosed) throw new StorageError('storage.closed', `The store ${url} is closed.`);
-    const mine = (opening ??= open());
+    const ownOpening = (opening ??= open());
     try {
-      return (opened = await mine);
+      return (openedStorage = await ownOpening);
     } catch (error) {
-      if (opening === mine) opening = undefined;
+      if (opening === ownOpening) opening = undefined;
       throw error;
     }
   }
 
   function discardIfConnectionLost(storage: Storage, error: unknown): void {
-    if (isClosed || opened !== storage || !isStorageError(error) || !LOST.includes(error.code)) return;
-    opening = opened = undefined;
+    if (
+      isClosed ||
+      openedStorage !== storage ||
+      !isStorageError(error) ||
+      !CONNECTION_LOST_CODES.includes(error.code)
+    )
+      return;
+    opening = openedStorage = undefined;
     // Close it in the background, because closing waits for its requests.
     storage.close().catch(onCloseFailed);
   }
@@ -66,12 +72,12 @@ export function reopeningStorage(
   }
 
   async function runTrackedRequest<T>(request: (storage: Storage) => Promise<T>): Promise<T> {
-    const used = runRequest(request);
-    underWay.add(used);
+    const pendingRequest = runRequest(request);
+    underWay.add(pendingRequest);
     try {
-      return await used;
+      return await pendingRequest;
     } finally {
-      underWay.delete(used);
+      underWay.delete(pendingRequest);
     }
   }
 
@@ -86,7 +92,7 @@ export function reopeningStorage(
   }
 
   return wrapStorage(
-    () => opened ?? { url, capabilities: UNKNOWN },
+    () => openedStorage ?? { url, capabilities: UNKNOWN },
     (_operation, options, send) => runTrackedRequest((storage) => send(storage, options)),
     {
       list,
@@ -94,7 +100,7 @@ export function reopeningStorage(
         isClosed = true;
         await Promise.allSettled(underWay);
         const last = opening;
-        opening = opened = undefined;
+        opening = openedStorage = undefined;
         // One that cannot be opened needs no closing.
         const storage = await last?.catch(() => undefined);
         await storage?.close();

@@ -34,7 +34,7 @@ const LOOK_EVERY_MS = 5 * 60_000;
 export class StoreKeys {
   readonly #config: StoreConfig;
   readonly #onWarning: (sentence: string) => void;
-  readonly #kept = new Map<Role, KeptRing>();
+  readonly #keptRings = new Map<Role, KeptRing>();
   #keyFiles: { readonly names: string; readonly lookedAt: number } | undefined;
 
   constructor(config: StoreConfig, onWarning: (sentence: string) => void) {
@@ -43,29 +43,29 @@ export class StoreKeys {
   }
 
   /** Checks the files on every call, so that removing an owner key takes effect immediately. */
-  hasKeyFor(need: StoreNeed): boolean {
-    const role = this.#roleFor(need);
+  hasKeyFor(purpose: StoreNeed): boolean {
+    const role = this.#roleFor(purpose);
     if (role === undefined) return false;
     // Services can share a configuration without sharing all of its files.
-    return need === 'read' || need === 'backup' || this.#filesOf(role).some((file) => existsSync(file));
+    return purpose === 'read' || purpose === 'backup' || this.#filesOf(role).some((file) => existsSync(file));
   }
 
   /** @throws PlatformError `store.no-key`, KlosetStoreError `key.*` */
-  async openKeyRing(store: Store, need: StoreNeed): Promise<KeyRing> {
-    const role = this.#roleFor(need);
-    if (need === 'decrypt' && !this.hasKeyFor(need)) throw this.#needsOwnerKeyError();
-    if (need === 'keep' && !this.hasKeyFor(need)) throw this.#needsMaintenanceKeyError();
+  async openKeyRing(store: Store, purpose: StoreNeed): Promise<KeyRing> {
+    const role = this.#roleFor(purpose);
+    if (purpose === 'decrypt' && !this.hasKeyFor(purpose)) throw this.#needsOwnerKeyError();
+    if (purpose === 'keep' && !this.hasKeyFor(purpose)) throw this.#needsMaintenanceKeyError();
     if (role === undefined) throw this.#noKeyError();
     const ofStore = role === 'owner' ? await this.#namesOfKeyFiles(store) : '';
     const stamp = `${await fingerprintFiles(this.#filesOf(role))} ${ofStore}`;
-    const kept = this.#kept.get(role);
-    if (kept?.stamp === stamp) return kept.ring;
-    const mine: KeptRing = { stamp, ring: this.#read(store, role) };
-    this.#kept.set(role, mine);
+    const keptRing = this.#keptRings.get(role);
+    if (keptRing?.stamp === stamp) return keptRing.ring;
+    const newRing: KeptRing = { stamp, ring: this.#readRing(store, role) };
+    this.#keptRings.set(role, newRing);
     try {
-      return await mine.ring;
+      return await newRing.ring;
     } catch (error) {
-      if (this.#kept.get(role) === mine) this.#kept.delete(role);
+      if (this.#keptRings.get(role) === newRing) this.#keptRings.delete(role);
       throw error;
     }
   }
@@ -89,23 +89,24 @@ export class StoreKeys {
     if (role === undefined || role === 'owner') return undefined;
     const [file] = this.#filesOf(role);
     return (
-      (await this.#kept.get(role)?.ring) ?? createCredentialRing((await readCredentialFile(file!)).credential)
+      (await this.#keptRings.get(role)?.ring) ??
+      createCredentialRing((await readCredentialFile(file!)).credential)
     );
   }
 
   /** The least privileged configured key that suffices. */
-  #roleFor(need: StoreNeed): Role | undefined {
+  #roleFor(purpose: StoreNeed): Role | undefined {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const fileExists = (file: string | undefined): boolean => file !== undefined && existsSync(file);
     const owner = identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
-    if (need === 'decrypt') return owner;
+    if (purpose === 'decrypt') return owner;
     const hasOwner = fileExists(identityFile) || fileExists(passphraseFile);
-    if (need === 'keep')
+    if (purpose === 'keep')
       return maintenanceKeyFile !== undefined && (fileExists(maintenanceKeyFile) || !hasOwner)
         ? 'keeper'
         : owner;
     // All services share one configuration, but the maintenance and drill workers do not get the writer key.
-    if (need === 'read' && !fileExists(writerKeyFile)) {
+    if (purpose === 'read' && !fileExists(writerKeyFile)) {
       if (fileExists(maintenanceKeyFile)) return 'keeper';
       if (hasOwner) return 'owner';
     }
@@ -122,7 +123,7 @@ export class StoreKeys {
     return files[role].filter((file) => file !== undefined);
   }
 
-  async #read(store: Store, role: Role): Promise<KeyRing> {
+  async #readRing(store: Store, role: Role): Promise<KeyRing> {
     const { identityFile, passphraseFile } = this.#config;
     if (role !== 'owner') return openCredentialFile(store, this.#filesOf(role)[0]!, role, this.#onWarning);
     await this.#requireExpectedStore(store);
@@ -139,9 +140,9 @@ export class StoreKeys {
    */
   async #requireExpectedStore(store: Store): Promise<void> {
     const { name, id, writerKeyFile, maintenanceKeyFile } = this.#config;
-    const other = await this.ringWithoutStore().catch(() => undefined);
-    if (other !== undefined)
-      requireSameStore(store, other, (other.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!);
+    const otherRing = await this.ringWithoutStore().catch(() => undefined);
+    if (otherRing !== undefined)
+      requireSameStore(store, otherRing, (otherRing.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!);
     else if (id === undefined) {
       this.#onWarning(
         `The id of the store is not pinned, so a substituted store would go unnoticed: add id: "${store.id}" to stores.${name}.`,
@@ -226,14 +227,14 @@ export async function s3Credentials(
   { name, from, accessKeyId, secretAccessKey, sessionToken }: S3SignIn & Pick<StoreConfig, 'name'>,
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Promise<S3Credentials> {
-  const read = (where: string): Promise<string> =>
+  const readText = (where: string): Promise<string> =>
     from === 'files'
       ? readCredentialText(where, name)
       : Promise.resolve(readCredentialVariable(environment, where, name));
   return {
-    accessKeyId: await read(accessKeyId),
-    secretAccessKey: await read(secretAccessKey),
-    ...(sessionToken === undefined ? {} : { sessionToken: await read(sessionToken) }),
+    accessKeyId: await readText(accessKeyId),
+    secretAccessKey: await readText(secretAccessKey),
+    ...(sessionToken === undefined ? {} : { sessionToken: await readText(sessionToken) }),
     ...(from === 'files' ? { expiration: new Date(Date.now() + EARLY_MS + FILES_LAST_MS) } : {}),
   };
 }
@@ -250,10 +251,10 @@ async function readCredentialText(file: string, store: string): Promise<string> 
     );
   }
   if (text !== undefined && text !== '') return text;
-  const wrong = text === undefined ? 'is not text in UTF-8' : 'is empty';
+  const problem = text === undefined ? 'is not text in UTF-8' : 'is empty';
   throw missingCredentialsError(
     store,
-    `The file ${file} with the S3 credentials of the store ${store} ${wrong}.`,
+    `The file ${file} with the S3 credentials of the store ${store} ${problem}.`,
   );
 }
 

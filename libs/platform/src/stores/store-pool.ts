@@ -38,14 +38,14 @@ export interface StorePool {
   /** @throws PlatformError `store.unknown` */
   config(name: string): StoreConfig;
   /** Whether a configured key allows this. */
-  can(name: string, need: StoreNeed): boolean;
+  can(name: string, purpose: StoreNeed): boolean;
   /**
    * Opens a store with the least privileged key that suffices. The result is cached, and key files are reread
    * when they change.
    *
    * @throws PlatformError, StorageError; KlosetStoreError, such as `key.needs-owner`
    */
-  open(name: string, need: StoreNeed): Promise<OpenedStore>;
+  open(name: string, purpose: StoreNeed): Promise<OpenedStore>;
   /** Opens a store without any key, as the storage writer does. */
   openWithoutKey(name: string): Promise<Store>;
   /**
@@ -92,8 +92,8 @@ export function createStorePool(options: StorePoolOptions): StorePool {
   return {
     names: [...pooled.keys()],
     config: (name) => find(name).config,
-    can: (name, need) => find(name).hasKeyFor(need),
-    open: async (name, need) => find(name).open(need),
+    can: (name, purpose) => find(name).hasKeyFor(purpose),
+    open: async (name, purpose) => find(name).open(purpose),
     keyOf: async (name) => find(name).keyWithoutStore(),
     openWithoutKey: async (name) => find(name).openWithoutKey(),
     health: async (name) => checkHealth(find(name), healthTimeoutMs),
@@ -103,12 +103,12 @@ export function createStorePool(options: StorePoolOptions): StorePool {
   };
 }
 
-function throwUnknownStore(name: string, known: readonly string[]): never {
+function throwUnknownStore(name: string, knownNames: readonly string[]): never {
   throw new PlatformError(
     'store.unknown',
     `There is no store ${JSON.stringify(name)} in the configuration.`,
     {
-      advice: known.length === 0 ? 'Add it below stores.' : `There are: ${known.join(', ')}.`,
+      advice: knownNames.length === 0 ? 'Add it below stores.' : `There are: ${knownNames.join(', ')}.`,
       context: { store: name },
     },
   );
@@ -120,7 +120,7 @@ export async function checkHealth(
   timeoutMs: number,
 ): Promise<StoreHealth> {
   const { name, kind } = store.config;
-  const began = performance.now();
+  const startedAt = performance.now();
   let error: StoreHealth['error'];
   try {
     await withTimeout(store.probe(), timeoutMs, (ms) => storeHangsError(name, ms));
@@ -130,5 +130,5 @@ export async function checkHealth(
     const [message = ''] = describeError(caught).split('\n');
     error = { code, message, ...(advice === undefined ? {} : { advice }) };
   }
-  return { name, kind, healthy: error === undefined, ms: performance.now() - began, error };
+  return { name, kind, healthy: error === undefined, ms: performance.now() - startedAt, error };
 }

@@ -1,15 +1,21 @@
 import type { Meter, Attributes } from '@opentelemetry/api';
 
-interface Named<Kind extends string, Labels extends readonly string[]> {
+interface InstrumentDefinition<Kind extends string, Labels extends readonly string[]> {
   readonly kind: Kind;
   readonly name: string;
   readonly labels: Labels;
   readonly help: string;
 }
-type CounterMetric<Labels extends readonly string[]> = Named<'counter', Labels>;
-type ObservedCounterMetric<Labels extends readonly string[]> = Named<'observed counter', Labels>;
-type GaugeMetric<Labels extends readonly string[]> = Named<'gauge', Labels>;
-interface HistogramMetric<Labels extends readonly string[]> extends Named<'histogram', Labels> {
+type CounterMetric<Labels extends readonly string[]> = InstrumentDefinition<'counter', Labels>;
+type ObservedCounterMetric<Labels extends readonly string[]> = InstrumentDefinition<
+  'observed counter',
+  Labels
+>;
+type GaugeMetric<Labels extends readonly string[]> = InstrumentDefinition<'gauge', Labels>;
+interface HistogramMetric<Labels extends readonly string[]> extends InstrumentDefinition<
+  'histogram',
+  Labels
+> {
   readonly buckets: readonly number[];
 }
 export type Metric =

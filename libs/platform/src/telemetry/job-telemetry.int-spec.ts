@@ -83,13 +83,13 @@ await describeWith(requireRedis(), 'a trace through jobs', (program) => {
 
     it('contains the work of each job and the jobs that it adds', () => {
       for (const { spanId, traceId } of named('process chunks')) {
-        const seal = named('seal').filter((span) => span.parentSpanId === spanId);
-        expect(seal.map((span) => span.traceId)).toEqual([traceId]);
+        const encryptionSpans = named('seal').filter((span) => span.parentSpanId === spanId);
+        expect(encryptionSpans.map((span) => span.traceId)).toEqual([traceId]);
       }
-      const seals = new Map(named('seal').map((span) => [span.spanId, span]));
+      const encryptionSpans = new Map(named('seal').map((span) => [span.spanId, span]));
       expect(named('add puts.put')).toHaveLength(JOBS - 1);
       for (const put of named('add puts.put')) {
-        expect(seals.get(put.parentSpanId!)?.traceId).toBe(put.traceId);
+        expect(encryptionSpans.get(put.parentSpanId!)?.traceId).toBe(put.traceId);
       }
     });
 
@@ -115,10 +115,11 @@ await describeWith(requireRedis(), 'a trace through jobs', (program) => {
     });
 
     it('is named in the log of the work', () => {
-      const seals = new Map(named('seal').map((span) => [span.spanId, span.traceId]));
-      const sealing = lines.filter(({ msg }) => msg === 'Sealing.');
-      expect(sealing).toHaveLength(JOBS);
-      for (const line of sealing) expect(seals.get(line.span_id as string)).toBe(line.trace_id);
+      const encryptionSpans = new Map(named('seal').map((span) => [span.spanId, span.traceId]));
+      const encryptionLines = lines.filter(({ msg }) => msg === 'Sealing.');
+      expect(encryptionLines).toHaveLength(JOBS);
+      for (const line of encryptionLines)
+        expect(encryptionSpans.get(line.span_id as string)).toBe(line.trace_id);
     });
 
     it('comes with the metrics', () => {
@@ -156,9 +157,9 @@ await describeWith(requireRedis(), 'a trace through jobs', (program) => {
 
   it('does not block shutdown when the collector is unavailable', async () => {
     const [port] = await freePorts(1);
-    const away = `http://127.0.0.1:${port}`;
+    const unreachableUrl = `http://127.0.0.1:${port}`;
     await run('job-sender-main.ts', 1, {
-      OTEL_EXPORTER_OTLP_ENDPOINT: away,
+      OTEL_EXPORTER_OTLP_ENDPOINT: unreachableUrl,
       OTEL_EXPORTER_OTLP_TIMEOUT: undefined,
       TEST_MODE: 'exit',
     });

@@ -30,22 +30,22 @@ export const CHUNKS_IN_TRACE = 32;
  *
  * @param sequence the job's number, from 0
  */
-export function traceFanOutJob<T>(sequence: number, put: () => T): T {
-  return sequence < CHUNKS_IN_TRACE ? put() : context.with(withLinkedFlag(context.active()), put);
+export function traceFanOutJob<T>(sequence: number, enqueue: () => T): T {
+  return sequence < CHUNKS_IN_TRACE ? enqueue() : context.with(withLinkedFlag(context.active()), enqueue);
 }
 
-const LINKED = createContextKey('etcd-kloset.linked');
+const LINKED_CONTEXT_KEY = createContextKey('etcd-kloset.linked');
 
 function hasLinkedFlag(at: Context): boolean {
-  return at.getValue(LINKED) === true;
+  return at.getValue(LINKED_CONTEXT_KEY) === true;
 }
 
 function withLinkedFlag(at: Context): Context {
-  return at.setValue(LINKED, true);
+  return at.setValue(LINKED_CONTEXT_KEY, true);
 }
 
 function withoutLinkedFlag(at: Context): Context {
-  return at.deleteValue(LINKED);
+  return at.deleteValue(LINKED_CONTEXT_KEY);
 }
 
 /** The errors with which a processor tells BullMQ that its job continues later. */
@@ -93,11 +93,13 @@ export async function withJobContext<T>(log: Logger, job: AnyJob, work: () => Pr
 /** The identifying fields of a job's data. */
 function extractIdentifyingFields(data: unknown): Record<string, string | number> {
   if (typeof data !== 'object' || data === null) return {};
-  const { chunk, cluster, ...own } = data as Record<string, unknown>;
+  const { chunk, cluster, ...jobFields } = data as Record<string, unknown>;
   // In chunk jobs, `cluster` is the folder id and not a readable name.
-  const all = typeof chunk === 'object' ? { ...own, ...chunk } : { ...own, cluster };
+  const allFields = typeof chunk === 'object' ? { ...jobFields, ...chunk } : { ...jobFields, cluster };
   return Object.fromEntries(
-    Object.entries(all).filter((entry): entry is [string, string | number] => isIdentifyingField(...entry)),
+    Object.entries(allFields).filter((entry): entry is [string, string | number] =>
+      isIdentifyingField(...entry),
+    ),
   );
 }
 

@@ -63,15 +63,23 @@ export async function startTelemetry(
     },
     async shutdown() {
       endProcess();
-      const sent = Promise.all([meters.shutdown(), endTracing?.()]);
-      await flushWithTimeout(sent, parsePositive(env.OTEL_EXPORTER_OTLP_TIMEOUT) ?? FLUSH_TIMEOUT_MS, log);
+      const pendingFlush = Promise.all([meters.shutdown(), endTracing?.()]);
+      await flushWithTimeout(
+        pendingFlush,
+        parsePositive(env.OTEL_EXPORTER_OTLP_TIMEOUT) ?? FLUSH_TIMEOUT_MS,
+        log,
+      );
     },
   };
 }
 
 /** An unavailable collector must not delay shutdown for long. */
-async function flushWithTimeout(sent: Promise<unknown>, timeoutMs: number, log: Logger): Promise<void> {
-  const flushed = sent.then(
+async function flushWithTimeout(
+  pendingFlush: Promise<unknown>,
+  timeoutMs: number,
+  log: Logger,
+): Promise<void> {
+  const flushed = pendingFlush.then(
     () => undefined,
     (error: unknown) => log.warn('Could not flush the remaining telemetry.', { error }),
   );

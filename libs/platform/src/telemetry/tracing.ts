@@ -13,7 +13,7 @@ import { type Logger } from '../logs/logger.ts';
 import { isExportEnabled } from './metric-readers.ts';
 
 /** The OpenTelemetry SDK is global, so all services in a process share one instance. */
-let running: { readonly users: Set<symbol>; readonly stop: () => Promise<void> } | undefined;
+let runningTracer: { readonly users: Set<symbol>; readonly stop: () => Promise<void> } | undefined;
 
 /**
  * Starts exporting traces if the `OTEL_…` variables enable it. The exporters read `process.env` themselves.
@@ -26,13 +26,13 @@ export async function startTracing(
   log: Logger,
 ): Promise<(() => Promise<void>) | undefined> {
   if (!isExportEnabled('traces', env)) return undefined;
-  running ??= { users: new Set(), stop: await startSdk(service, log) };
-  const { users, stop } = running;
+  runningTracer ??= { users: new Set(), stop: await startSdk(service, log) };
+  const { users, stop } = runningTracer;
   const user = Symbol(service);
   users.add(user);
   return async () => {
     if (!users.delete(user) || users.size > 0) return;
-    running = undefined;
+    runningTracer = undefined;
     await stop();
   };
 }
@@ -66,12 +66,12 @@ const REPEAT_MS = 60_000;
 /** Logs OpenTelemetry's own warnings, each at most once a minute. */
 function createDiagnosticsLogger(log: Logger): Parameters<typeof diag.setLogger>[0] {
   const lastWarnedAt = new Map<string, number>();
-  const warn = (message: string, ...more: unknown[]): void => {
+  const warn = (message: string, ...extraArguments: unknown[]): void => {
     const now = Date.now();
     if (now - (lastWarnedAt.get(message) ?? 0) < REPEAT_MS) return;
     if (lastWarnedAt.size > 100) lastWarnedAt.clear();
     lastWarnedAt.set(message, now);
-    log.warn('OpenTelemetry reports a problem.', { problem: message, details: more });
+    log.warn('OpenTelemetry reports a problem.', { problem: message, details: extraArguments });
   };
   const quiet = (): void => undefined;
   return { error: warn, warn, info: quiet, debug: quiet, verbose: quiet };

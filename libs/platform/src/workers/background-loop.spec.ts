@@ -2,8 +2,8 @@ import { type Logger } from '../logs/logger.ts';
 import { keepRunning } from './background-loop.ts';
 
 describe('a background task', () => {
-  const said: string[] = [];
-  const note = (message: string): void => void said.push(message);
+  const messages: string[] = [];
+  const note = (message: string): void => void messages.push(message);
   const log: Logger = { debug: note, info: note, warn: note, error: note, with: () => log };
 
   it('continues after errors, and logs each once', async () => {
@@ -17,7 +17,7 @@ describe('a background task', () => {
     task.wake();
     await promise;
     await task.stop();
-    expect(said).toEqual([
+    expect(messages).toEqual([
       'A background task failed and will be retried.',
       'A background task has recovered.',
     ]);

@@ -57,7 +57,7 @@ export function keepRunning(
       pausing = new AbortController();
     }
   };
-  const running = runLoop();
+  const runningLoop = runLoop();
   return {
     wake() {
       woken = true;
@@ -66,7 +66,7 @@ export function keepRunning(
     async stop() {
       controller.abort();
       pausing.abort();
-      await running;
+      await runningLoop;
     },
   };
 }

@@ -70,8 +70,8 @@ export function monitorWorker({ health, metrics, stop }: Boot, worker: Worker): 
   worker.on('active', (job: Job) => {
     // Retries and steps after child jobs did not wait for a free worker.
     if (job.attemptsStarted > 1 || job.processedOn === undefined) return;
-    const due = job.timestamp + (job.opts.delay ?? 0);
-    metrics.jobWait.record(Math.max(0, job.processedOn - due) / 1000, { queue });
+    const dueAt = job.timestamp + (job.opts.delay ?? 0);
+    metrics.jobWait.record(Math.max(0, job.processedOn - dueAt) / 1000, { queue });
   });
   worker.on('failed', (job) => {
     if (job !== undefined && job.finishedOn === undefined) metrics.jobRetries.add(1, { queue });

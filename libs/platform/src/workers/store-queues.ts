@@ -22,20 +22,20 @@ export function openPerStoreQueues<Name extends QueueName>(
   { log, redis, stores, telemetry }: Pick<Boot, 'log' | 'redis' | 'stores' | 'telemetry'>,
   nameOf: (place: { readonly kind: ReturnType<StorePool['config']>['kind']; readonly store: string }) => Name,
 ): StoreQueues<Name> {
-  const opened = new Map<string, JobQueue<Name>>();
+  const openQueues = new Map<string, JobQueue<Name>>();
   return {
     of: (store) => {
       const queue =
-        opened.get(store) ??
+        openQueues.get(store) ??
         openQueue(redis, nameOf({ kind: stores.config(store).kind, store }), {
           telemetry: telemetry.bullmq,
           onError: (error) => log.warn('A queue reported an error.', { store, error }),
         });
-      opened.set(store, queue);
+      openQueues.set(store, queue);
       return queue;
     },
     close: async () => {
-      await Promise.all([...opened.values()].map((queue) => queue.close()));
+      await Promise.all([...openQueues.values()].map((queue) => queue.close()));
     },
   };
 }
@@ -55,7 +55,7 @@ export interface CopyQueues {
    * Queues a copy job for each replication target. It is idempotent and never fails, because the API queues
    * any copy that is missing.
    */
-  announce(arrived: ArrivedSnapshot): Promise<void>;
+  announce(arrival: ArrivedSnapshot): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -150,17 +150,17 @@ function parsePrefix({ pathname }: URL, text: string): string {
   return `${path}/`;
 }
 
-function parseSecretFile(given: (name: Parameter) => string | undefined): SecretFile | undefined {
-  const found = Object.entries(SECRET_FILES).flatMap(([name, holds]) => {
-    const file = given(name as Parameter);
-    return file === undefined ? [] : [{ holds, file }];
+function parseSecretFile(getParameter: (name: Parameter) => string | undefined): SecretFile | undefined {
+  const secretFiles = Object.entries(SECRET_FILES).flatMap(([name, secretKind]) => {
+    const file = getParameter(name as Parameter);
+    return file === undefined ? [] : [{ holds: secretKind, file }];
   });
-  if (found.length > 1)
+  if (secretFiles.length > 1)
     throw badAddress(
       `it has more than one of ${Object.keys(SECRET_FILES).join(', ')}`,
       'Use only one of them.',
     );
-  return found[0];
+  return secretFiles[0];
 }
 
 function parseChunkClass(text: string | undefined): string | undefined {

@@ -21,7 +21,7 @@ const denied: ErrorDescription = {
     'The identity needs to read, list and write in the container: use the role Storage Blob Data Contributor, or a SAS token with the permissions rcl.',
 };
 
-const refused: ErrorDescription = {
+const credentialsRejected: ErrorDescription = {
   code: 'storage.bad-credentials',
   says: 'the account key or token was rejected',
   advice: 'Check the account name and key, and whether the SAS token has expired. See docs/stores/azure.md.',
@@ -68,9 +68,9 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
   BlobBeingRehydrated: { ...archived, says: 'the blob is still being retrieved from the archive tier' },
   BlobImmutableDueToPolicy: locked,
   BlobImmutableDueToLegalHold: locked,
-  AuthenticationFailed: refused,
-  InvalidAuthenticationInfo: refused,
-  NoAuthenticationInformation: refused,
+  AuthenticationFailed: credentialsRejected,
+  InvalidAuthenticationInfo: credentialsRejected,
+  NoAuthenticationInformation: credentialsRejected,
   AuthorizationPermissionMismatch: denied,
   AuthorizationFailure: {
     ...denied,
@@ -83,7 +83,7 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
     says: 'the account does not allow account keys',
     advice: 'Use a Microsoft Entra ID identity. See docs/stores/azure.md.',
   },
-  PublicAccessNotPermitted: refused,
+  PublicAccessNotPermitted: credentialsRejected,
   AccountIsDisabled: {
     code: 'storage.denied',
     says: 'the account is disabled',
@@ -114,11 +114,11 @@ export function translateAzureError(
   clockOffset: number | undefined,
 ): unknown {
   if (error instanceof StorageError || !isError(error)) return error;
-  const meaning = classifyError(error);
-  const isSkewed = meaning === refused && Math.abs(clockOffset ?? 0) > MAX_CLOCK_SKEW_MS;
+  const description = classifyError(error);
+  const isSkewed = description === credentialsRejected && Math.abs(clockOffset ?? 0) > MAX_CLOCK_SKEW_MS;
   const context = { server: getErrorCode(error), status: getHttpStatus(error) };
   return operationError(
-    isSkewed ? CLOCK_SKEW : meaning,
+    isSkewed ? CLOCK_SKEW : description,
     operation,
     describeLocation(address),
     context,
@@ -130,9 +130,10 @@ function classifyError(error: Error): ErrorDescription {
   const status = getHttpStatus(error);
   if (status !== undefined && status >= 300) {
     // The emulator uses one code for both authentication and authorization failures, so check the message.
-    if (status === 401 || /failed to authenticate/i.test(error.message)) return refused;
-    const known = byCode[getErrorCode(error) ?? ''] ?? (status === 403 ? denied : classifyStatus(status));
-    return known ?? unknownServerError(getErrorCode(error) ?? String(status));
+    if (status === 401 || /failed to authenticate/i.test(error.message)) return credentialsRejected;
+    const knownDescription =
+      byCode[getErrorCode(error) ?? ''] ?? (status === 403 ? denied : classifyStatus(status));
+    return knownDescription ?? unknownServerError(getErrorCode(error) ?? String(status));
   }
   return (
     classifyConnectionError(error, "Set SSL_CERT_FILE to a file with the server's CA certificate") ??
@@ -148,14 +149,14 @@ function classifyAuthError({ name, message }: Error): ErrorDescription | undefin
   const reason = /AADSTS\d+/.exec(message)?.[0];
   if (reason === undefined) {
     return {
-      ...refused,
+      ...credentialsRejected,
       says: 'no Azure credentials were found',
       advice:
         'Set AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, give the pod or machine an identity, or sign in with `az login`.',
     };
   }
   return {
-    ...refused,
+    ...credentialsRejected,
     says: `Microsoft Entra ID rejected the identity (${reason})`,
     advice:
       'Check AZURE_CLIENT_ID and AZURE_TENANT_ID. For a pod, also check the issuer and service account name of the federated credential.',
@@ -179,6 +180,6 @@ export function getHttpStatus(error: unknown): number | undefined {
 /** Returns Azure's error code, which for HEAD requests is only in a header, or else Node's error code. */
 export function getErrorCode(error: unknown): string | undefined {
   const { code, details } = (error ?? {}) as { code?: unknown; details?: { errorCode?: unknown } };
-  const found = details?.errorCode ?? code;
-  return typeof found === 'string' ? found : undefined;
+  const errorCode = details?.errorCode ?? code;
+  return typeof errorCode === 'string' ? errorCode : undefined;
 }

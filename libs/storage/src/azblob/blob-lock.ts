@@ -53,13 +53,13 @@ async function extendVersionLock(
   until: Date,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const found = await readProperties(azure, name, version, abortSignal);
-  const { immutabilityPolicyExpiresOn: ends, immutabilityPolicyMode: mode } = found ?? {};
+  const properties = await readProperties(azure, name, version, abortSignal);
+  const { immutabilityPolicyExpiresOn: ends, immutabilityPolicyMode: mode } = properties ?? {};
   const isLocked = /^locked$/i.test(mode ?? '');
   // An interrupted upload may have left an unlocked policy although the address asks for compliance mode.
   const isFinal = isLocked || azure.address.lock?.mode === 'compliance';
   const isLongEnough = ends !== undefined && ends >= until;
-  if (found === undefined || (isLongEnough && isLocked === isFinal)) return;
+  if (properties === undefined || (isLongEnough && isLocked === isFinal)) return;
   try {
     await getBlobClient(azure, name, version).setImmutabilityPolicy(
       { expiriesOn: isLongEnough ? ends : until, policyMode: isFinal ? 'Locked' : 'Unlocked' },
@@ -93,9 +93,9 @@ export async function readVersionLock(
   version: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const found = await readProperties(azure, name, version, abortSignal);
-  if (found?.legalHold === true) return { mode: 'legal-hold', until: undefined };
-  const { immutabilityPolicyExpiresOn: until, immutabilityPolicyMode: mode } = found ?? {};
+  const properties = await readProperties(azure, name, version, abortSignal);
+  if (properties?.legalHold === true) return { mode: 'legal-hold', until: undefined };
+  const { immutabilityPolicyExpiresOn: until, immutabilityPolicyMode: mode } = properties ?? {};
   // An expired policy is not a lock.
   if (until === undefined || until.getTime() <= azure.clock.now()) return undefined;
   return { mode: /^locked$/i.test(mode ?? '') ? 'compliance' : 'governance', until };
@@ -105,7 +105,7 @@ async function verifyLockEnforcement(
   azure: AzblobConnection,
   signal: AbortSignal | undefined,
 ): Promise<LockReport> {
-  const found = await azure.request(
+  const properties = await azure.request(
     'read the immutability settings of the container',
     signal,
     0,
@@ -116,17 +116,17 @@ async function verifyLockEnforcement(
         throw error;
       }),
   );
-  const enabled = found?.isImmutableStorageWithVersioningEnabled;
+  const enabled = properties?.isImmutableStorageWithVersioningEnabled;
   // The default policy of a container is only available through Azure's management API.
-  const reported = { enabled, byDefault: undefined, versioned: enabled };
-  if (enabled === false && found?.hasImmutabilityPolicy === true) {
+  const reportedSettings = { enabled, byDefault: undefined, versioned: enabled };
+  if (enabled === false && properties?.hasImmutabilityPolicy === true) {
     const reason = 'the container has a container-level policy, so a test blob might be impossible to delete';
-    return lockReport({ ...reported, enabled: true }, { enforced: undefined, reason });
+    return lockReport({ ...reportedSettings, enabled: true }, { enforced: undefined, reason });
   }
-  if (enabled === false) return lockReport(reported, NOT_LOCKABLE);
+  if (enabled === false) return lockReport(reportedSettings, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
     lockReport(
-      reported,
+      reportedSettings,
       await probeLockEnforcement(azure.clock, createLockProbe(azure, abortSignal), abortSignal),
     ),
   );

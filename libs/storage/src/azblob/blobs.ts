@@ -72,17 +72,17 @@ export async function putBlob(
         // An existing blob may also cause other errors: it is archived, locked or leased, or the credentials
         // may not overwrite.
         const mayExist = [403, 409, 412].includes(getHttpStatus(error) ?? 0);
-        const found =
+        const properties =
           mayExist && (await readProperties(azure, name, undefined, abortSignal).catch(() => undefined));
-        if (found) return 'exists';
+        if (properties) return 'exists';
         throw error;
       }
     },
   );
   if (isLockedLater && (outcome === 'created' || isAgain)) {
     await azure.request(`lock ${name}`, signal, 0, async (abortSignal) => {
-      const found = await readProperties(azure, name, undefined, abortSignal);
-      azure.locksAtPut = found?.immutabilityPolicyMode?.toLowerCase() === 'locked';
+      const properties = await readProperties(azure, name, undefined, abortSignal);
+      azure.locksAtPut = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
       if (!azure.locksAtPut) await getBlobClient(azure, name).setImmutabilityPolicy(policy, { abortSignal });
     });
   }
@@ -96,9 +96,9 @@ export async function statBlob(
   signal: AbortSignal | undefined,
 ): Promise<ObjectInfo | undefined> {
   return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-    const found = await readProperties(azure, name, undefined, abortSignal);
-    if (found === undefined) return undefined;
-    const { contentLength: size, lastModified: modified, accessTier } = found;
+    const properties = await readProperties(azure, name, undefined, abortSignal);
+    if (properties === undefined) return undefined;
+    const { contentLength: size, lastModified: modified, accessTier } = properties;
     if (size === undefined || modified === undefined)
       throw badAnswerError(`The server did not report the size or modification time of ${name}.`);
     return { name, size, modified, storageClass: toStorageClass(accessTier) };

@@ -20,11 +20,11 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
     async warmth(name, { signal, version } = {}) {
       assertObjectName(name);
       return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-        const found = await readProperties(azure, name, version, abortSignal);
-        if (found === undefined) return undefined;
-        const storageClass = toStorageClass(found.accessTier);
+        const properties = await readProperties(azure, name, version, abortSignal);
+        if (properties === undefined) return undefined;
+        const storageClass = toStorageClass(properties.accessTier);
         if (storageClass !== 'Archive') return { state: 'hot', storageClass };
-        return { state: found.archiveStatus === undefined ? 'frozen' : 'thawing', storageClass };
+        return { state: properties.archiveStatus === undefined ? 'frozen' : 'thawing', storageClass };
       });
     },
 

@@ -78,20 +78,21 @@ function createSecretAuthenticator(
 ): SendSigned {
   let secrets = Promise.resolve(first);
   let readAt = performance.now();
-  function reread(read: () => Promise<Secrets>): Promise<Secrets> {
+  function reread(readSecrets: () => Promise<Secrets>): Promise<Secrets> {
     readAt = performance.now();
-    secrets = read();
+    secrets = readSecrets();
     // If the read fails, the next request reads the file again.
     secrets.catch(() => (readAt = -Infinity));
     return secrets;
   }
   return async (request, transport) => {
     if (readAgain === undefined) return sendWith(first, request, transport);
-    const used = await (performance.now() - readAt > REREAD_FILE_MS ? reread(readAgain) : secrets);
-    const response = await sendWith(used, request, transport);
+    const currentSecrets = await (performance.now() - readAt > REREAD_FILE_MS ? reread(readAgain) : secrets);
+    const response = await sendWith(currentSecrets, request, transport);
     if (response.status !== 401 && response.status !== 403) return response;
     const current = await reread(readAgain);
-    const isUnchanged = current.accountKey === used.accountKey && current.sasToken === used.sasToken;
+    const isUnchanged =
+      current.accountKey === currentSecrets.accountKey && current.sasToken === currentSecrets.sasToken;
     return isUnchanged ? response : sendWith(current, request, transport);
   };
 
@@ -102,7 +103,7 @@ function createSecretAuthenticator(
   ): Promise<HttpOperationResponse> {
     if (accountKey !== undefined) {
       const credential = new StorageSharedKeyCredential(account, accountKey);
-      return new StorageSharedKeyCredentialPolicy(transport, SILENT, credential).sendRequest(request);
+      return new StorageSharedKeyCredentialPolicy(transport, SILENT_LOGGER, credential).sendRequest(request);
     }
     // Keep the token out of the request object, because errors include the request.
     return transport.sendRequest(
@@ -112,7 +113,7 @@ function createSecretAuthenticator(
   }
 }
 
-const SILENT = { log: () => undefined, shouldLog: () => false };
+const SILENT_LOGGER = { log: () => undefined, shouldLog: () => false };
 
 const SCOPE = 'https://storage.azure.com/.default';
 /** Tokens are refreshed this long before they expire, so that none expires during a request. */
@@ -125,9 +126,9 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
   let goodUntil = -Infinity;
   async function freshToken(): Promise<AccessToken | null> {
     identity ??= createIdentity(environment);
-    const fresh = await (await identity).getToken(SCOPE);
-    goodUntil = (fresh?.expiresOnTimestamp ?? 0) - REFRESH_MARGIN_MS;
-    return fresh;
+    const newToken = await (await identity).getToken(SCOPE);
+    goodUntil = (newToken?.expiresOnTimestamp ?? 0) - REFRESH_MARGIN_MS;
+    return newToken;
   }
   return async (request, transport) => {
     if (!endpoint.startsWith('https:')) {
@@ -144,14 +145,14 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
       token = freshToken();
       token.catch(() => undefined);
     }
-    const asked = token;
+    const pendingToken = token;
     const signal = request.abortSignal as AbortSignal | undefined;
     try {
-      const current = await unlessAborted(asked, signal);
+      const current = await unlessAborted(pendingToken, signal);
       request.headers.set('authorization', `Bearer ${current?.token ?? ''}`);
     } catch (error) {
       // Make the next request fetch a new token, even if this one was only aborted.
-      if (token === asked) token = undefined;
+      if (token === pendingToken) token = undefined;
       const isPod = Boolean(environment['AZURE_FEDERATED_TOKEN_FILE']);
       throw isPod && signal?.aborted !== true && isTemporaryTokenError(error)
         ? tokenEndpointError(error)
@@ -204,19 +205,19 @@ async function createIdentity(environment: Environment): Promise<TokenCredential
 function readEnvironmentSecrets(environment: Environment, account: string | undefined): Secrets {
   const {
     AZURE_STORAGE_CONNECTION_STRING: connectionString,
-    AZURE_STORAGE_ACCOUNT: theirs,
+    AZURE_STORAGE_ACCOUNT: environmentAccount,
     AZURE_STORAGE_KEY: accountKey,
     AZURE_STORAGE_SAS_TOKEN: sasToken,
   } = environment;
-  const isForThisAccount = (found: string | undefined): boolean =>
-    account === undefined || !found || found === account;
+  const isForThisAccount = (accountName: string | undefined): boolean =>
+    account === undefined || !accountName || accountName === account;
   if (connectionString) {
-    const found = parseConnectionString(connectionString, 'AZURE_STORAGE_CONNECTION_STRING');
-    if (isForThisAccount(found.account)) return found;
+    const parsedSettings = parseConnectionString(connectionString, 'AZURE_STORAGE_CONNECTION_STRING');
+    if (isForThisAccount(parsedSettings.account)) return parsedSettings;
   }
-  if (!isForThisAccount(theirs)) return {};
+  if (!isForThisAccount(environmentAccount)) return {};
   return {
-    account: theirs || undefined,
+    account: environmentAccount || undefined,
     accountKey: accountKey || undefined,
     sasToken: sasToken ? sasToken.replace(/^\?/, '') : undefined,
   };

@@ -26,18 +26,19 @@ export function blobListing(azure: AzblobConnection): Listing {
    * The continuation marker of each interrupted listing, keyed by prefix and last yielded name. Azure resumes
    * only from its own markers, not from a name.
    */
-  const interrupted = new Map<string, string>();
+  const resumeMarkers = new Map<string, string>();
 
   return {
     async *objects(prefix, { signal, after }) {
-      let given = after;
+      let lastName = after;
       let last: string | undefined;
-      let marker = after === undefined ? undefined : interrupted.get(`${prefix} ${after}`);
-      interrupted.delete(`${prefix} ${after}`);
+      let marker = after === undefined ? undefined : resumeMarkers.get(`${prefix} ${after}`);
+      resumeMarkers.delete(`${prefix} ${after}`);
       do {
         const page = await listPage(azure, prefix, marker, signal).catch((error: unknown) => {
-          if (marker !== undefined && given !== undefined) interrupted.set(`${prefix} ${given}`, marker);
-          if (interrupted.size > MAX_INTERRUPTED) interrupted.delete(interrupted.keys().next().value!);
+          if (marker !== undefined && lastName !== undefined)
+            resumeMarkers.set(`${prefix} ${lastName}`, marker);
+          if (resumeMarkers.size > MAX_INTERRUPTED) resumeMarkers.delete(resumeMarkers.keys().next().value!);
           throw error;
         });
         for (const { name, properties } of page.items) {
@@ -46,7 +47,7 @@ export function blobListing(azure: AzblobConnection): Listing {
           last = name;
           if (after !== undefined && name <= after) continue;
           if (!name.split('/').every(isNameSegment)) continue;
-          given = name;
+          lastName = name;
           const { contentLength: size, lastModified: modified, accessTier } = properties;
           if (size === undefined) throw badListingError(prefix, 'omits the size of a blob');
           yield { name, size, modified, storageClass: toStorageClass(accessTier) };
@@ -132,27 +133,29 @@ export async function listVersions(
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<ObjectVersion[]> {
-  const found: ObjectVersion[] = [];
+  const versions: ObjectVersion[] = [];
   let marker: string | undefined;
   do {
     const page = await listPage(azure, name, marker, signal, true);
-    for (const { name: other, versionId, isCurrentVersion, properties } of page.items) {
+    for (const { name: blobName, versionId, isCurrentVersion, properties } of page.items) {
       // The listing also contains longer names with this prefix.
-      if (other !== name) continue;
-      found.push({
+      if (blobName !== name) continue;
+      versions.push({
         version: versionId ?? '',
         size: properties.contentLength ?? 0,
         modified: properties.lastModified,
         isCurrent: isCurrentVersion === true || versionId === undefined,
       });
     }
-    if (found.length > MAX_VERSIONS) throw badListingError(name, 'does not end');
+    if (versions.length > MAX_VERSIONS) throw badListingError(name, 'does not end');
     marker = (page.items.at(-1)?.name ?? name) > name ? undefined : page.next;
   } while (marker !== undefined);
   // Version ids are timestamps. The current version has no id if it was uploaded while versioning was off.
-  return found.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || (a.version < b.version ? 1 : -1));
+  return versions.sort(
+    (a, b) => Number(b.isCurrent) - Number(a.isCurrent) || (a.version < b.version ? 1 : -1),
+  );
 }
 
-function badListingError(prefix: string, how: string): StorageError {
-  return badAnswerError(`The server's listing of ${JSON.stringify(prefix)} ${how}.`);
+function badListingError(prefix: string, problem: string): StorageError {
+  return badAnswerError(`The server's listing of ${JSON.stringify(prefix)} ${problem}.`);
 }

@@ -26,9 +26,9 @@ interface Flushes {
 }
 
 async function timeFlush(flushes: Flushes, flush: () => Promise<void>): Promise<void> {
-  const began = performance.now();
+  const startedAt = performance.now();
   await flush();
-  flushes.waited += performance.now() - began;
+  flushes.waited += performance.now() - startedAt;
   flushes.count += 1;
 }
 
@@ -57,7 +57,7 @@ async function timeConcurrentWork(
   names: readonly string[],
   work: (name: string) => Promise<unknown>,
 ): Promise<number> {
-  const began = performance.now();
+  const startedAt = performance.now();
   let next = 0;
   const runWorkerLoop = async (): Promise<void> => {
     while (next < names.length) {
@@ -67,14 +67,14 @@ async function timeConcurrentWork(
     }
   };
   await Promise.all(Array.from({ length: lanes }, runWorkerLoop));
-  return performance.now() - began;
+  return performance.now() - startedAt;
 }
 
 async function timeListing(storage: Storage): Promise<number> {
-  const began = performance.now();
+  const startedAt = performance.now();
   let count = 0;
   for await (const _info of storage.list('')) count += 1;
-  return (performance.now() - began) / count;
+  return (performance.now() - startedAt) / count;
 }
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -88,25 +88,25 @@ async function runBenchmark(folder: string, isFlushing: boolean): Promise<void> 
   const parts = [randomBytes(objectBytes / 2), randomBytes(objectBytes / 2)];
   const names = Array.from({ length: objects }, (_, at) => `clusters/c/chunks/${at}`);
 
-  const put = await timeConcurrentWork(names, (name) => storage.put(name, parts));
+  const putMs = await timeConcurrentWork(names, (name) => storage.put(name, parts));
   const get = await timeConcurrentWork(names, (name) => storage.get(name));
-  const waiting = `${((flushes.waited / lanes / put) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
+  const flushShare = `${((flushes.waited / lanes / putMs) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
   print(
-    `${isFlushing ? 'durable ' : 'unflushed'}  put ${formatObjectsPerSecond(put)}/s ${formatMegabytesPerSecond(put)} MB/s, ${waiting}, ` +
+    `${isFlushing ? 'durable ' : 'unflushed'}  put ${formatObjectsPerSecond(putMs)}/s ${formatMegabytesPerSecond(putMs)} MB/s, ${flushShare}, ` +
       `${(flushes.count / objects).toFixed(2)} flushes a put; get ${formatMegabytesPerSecond(get)} MB/s; ` +
       `list ${((await timeListing(storage)) * 1000).toFixed(0)} µs an object`,
   );
   await storage.close();
 }
 
-const below = await mkdtemp(path.join(process.argv[2] ?? tmpdir(), 'kloset-bench-'));
+const benchFolder = await mkdtemp(path.join(process.argv[2] ?? tmpdir(), 'kloset-bench-'));
 try {
-  print(`${objects} objects of ${objectBytes} bytes, ${lanes} in flight, in ${path.dirname(below)}`);
+  print(`${objects} objects of ${objectBytes} bytes, ${lanes} in flight, in ${path.dirname(benchFolder)}`);
   for (let round = 0; round < rounds; round += 1) {
     for (const isFlushing of [true, false]) {
-      await runBenchmark(path.join(below, `${round}-${isFlushing}`), isFlushing);
+      await runBenchmark(path.join(benchFolder, `${round}-${isFlushing}`), isFlushing);
     }
   }
 } finally {
-  await rm(below, { recursive: true });
+  await rm(benchFolder, { recursive: true });
 }

@@ -51,10 +51,10 @@ export function unparsableResponse(server: string): ErrorDescription {
 }
 
 /** Describes an error code that has no specific handling. */
-export function unknownServerError(answered: string): ErrorDescription {
+export function unknownServerError(answer: string): ErrorDescription {
   return {
     code: 'storage.io',
-    says: `the server answered ${answered}`,
+    says: `the server answered ${answer}`,
     advice: "See the server's error message.",
   };
 }

@@ -48,7 +48,7 @@ const LOCK_SECONDS = [2, 10];
 /**
  * The attempts to delete the test object afterwards, because a lock may expire slightly late on the server.
  */
-const TRIES = 4;
+const MAX_ATTEMPTS = 4;
 
 /**
  * Tests whether locks are enforced. It writes an object with a governance lock of a few seconds, overwrites
@@ -82,9 +82,9 @@ async function probeLockWithDuration(
     first = await probe.put('first', until);
     second = await probe.put('second', until);
   } catch (error) {
-    const why = probe.refusal(error);
-    if (why === undefined) throw error;
-    return why;
+    const reason = probe.refusal(error);
+    if (reason === undefined) throw error;
+    return reason;
   }
   if (first === undefined || second === undefined)
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
@@ -111,29 +111,29 @@ async function probeLockWithDuration(
 }
 
 async function removeAfterExpiry(probe: LockProbe, version: string, signal: AbortSignal): Promise<boolean> {
-  for (let tries = 1; !(await probe.remove(version)); tries += 1) {
-    if (tries === TRIES) return false;
+  for (let attempts = 1; !(await probe.remove(version)); attempts += 1) {
+    if (attempts === MAX_ATTEMPTS) return false;
     await sleep(500, undefined, { signal });
   }
   return true;
 }
 
 export function lockReport(
-  reported: ReportedLockSettings,
+  reportedSettings: ReportedLockSettings,
   { enforced, reason, isLockable }: LockTestResult,
 ): LockReport {
-  const { byDefault } = reported;
-  const enabled = isLockable ?? reported.enabled ?? false;
+  const { byDefault } = reportedSettings;
+  const enabled = isLockable ?? reportedSettings.enabled ?? false;
   return {
     enabled,
     byDefault,
-    versioned: enforced === true || (reported.versioned ?? enabled),
+    versioned: enforced === true || (reportedSettings.versioned ?? enabled),
     enforced,
     reason,
   };
 }
 
-const HOLDS: Readonly<Partial<Record<LockState['mode'], string>>> = {
+const HOLD_DESCRIPTIONS: Readonly<Partial<Record<LockState['mode'], string>>> = {
   'legal-hold': 'by a legal hold, until the hold is removed',
   'event-hold': 'by an event hold, and for some time after the hold is released',
   unknown: 'in a way that this version does not know',
@@ -150,10 +150,10 @@ export function lockedError(
   cause?: unknown,
 ): StorageError {
   const isKnown = state !== undefined;
-  const how = isKnown
-    ? (HOLDS[state.mode] ?? `in ${state.mode} mode until ${state.until!.toISOString()}`)
+  const lockDescription = isKnown
+    ? (HOLD_DESCRIPTIONS[state.mode] ?? `in ${state.mode} mode until ${state.until!.toISOString()}`)
     : 'by a bucket-wide rule or legal hold; the server does not say until when';
-  return new StorageError('storage.locked', `${key} in ${place} is locked ${how}.`, {
+  return new StorageError('storage.locked', `${key} in ${place} is locked ${lockDescription}.`, {
     advice: `${isKnown ? 'It can be deleted after that.' : 'Check the default retention and the policies of the bucket.'} etcd-kloset never removes a lock.`,
     context: { until: state?.until?.toISOString() },
     cause,

@@ -93,19 +93,19 @@ async function readBody(
   body: Readable,
   length: number,
   name: string,
-  arrived: (bytes: number) => void,
+  onBytes: (bytes: number) => void,
 ): Promise<Buffer> {
   let bytes = Buffer.allocUnsafeSlow(Math.min(length, MAX_PREALLOCATED_BYTES));
-  let filled = 0;
+  let filledBytes = 0;
   try {
     for await (const part of body as AsyncIterable<Uint8Array>) {
-      arrived(part.length);
-      if (filled + part.length > length)
+      onBytes(part.length);
+      if (filledBytes + part.length > length)
         throw badBodyError(name, `more than the ${length} bytes it announced`, false);
-      if (filled + part.length > bytes.length)
+      if (filledBytes + part.length > bytes.length)
         bytes = growBuffer(bytes, Math.min(length, bytes.length * 2 + part.length));
-      bytes.set(part, filled);
-      filled += part.length;
+      bytes.set(part, filledBytes);
+      filledBytes += part.length;
     }
   } catch (error) {
     // The S3 and Azure SDKs also verify the length and checksum. Translate their errors.
@@ -117,7 +117,8 @@ async function readBody(
   } finally {
     body.destroy();
   }
-  if (filled < length) throw badBodyError(name, `${filled} of the ${length} bytes it announced`, true);
+  if (filledBytes < length)
+    throw badBodyError(name, `${filledBytes} of the ${length} bytes it announced`, true);
   return bytes;
 }
 
@@ -129,8 +130,8 @@ function growBuffer(bytes: Buffer<ArrayBuffer>, length: number): Buffer<ArrayBuf
 
 const CHECKSUM_MISMATCH = 'data that does not match its checksum';
 
-function badBodyError(name: string, what: string, retryable: boolean): StorageError {
-  return new StorageError('storage.bad-answer', `The server sent ${what} for ${name}.`, {
+function badBodyError(name: string, problem: string, retryable: boolean): StorageError {
+  return new StorageError('storage.bad-answer', `The server sent ${problem} for ${name}.`, {
     advice: 'Check the server and any proxy in between.',
     retryable,
   });

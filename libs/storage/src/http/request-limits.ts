@@ -64,9 +64,10 @@ export function createBoundedRequestRunner(
     slots.run(async () => {
       signal?.throwIfAborted();
       const deadline = startDeadline(limits, bytes);
-      const either = signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]);
+      const combinedSignal =
+        signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]);
       try {
-        return await work(either, deadline.allow);
+        return await work(combinedSignal, deadline.allow);
       } catch (error) {
         signal?.throwIfAborted();
         if (error instanceof HttpError) throw toStorageError(error, `Could not ${operation} in ${place()}`);
@@ -116,8 +117,8 @@ function startDeadline({ baseMs, slowestBytesPerSecond }: HttpLimits, bytes: num
   const controller = new AbortController();
   let until = performance.now() + baseMs;
   let timer: NodeJS.Timeout | undefined;
-  function extendDeadline(more: number): void {
-    until += (more / slowestBytesPerSecond) * 1000;
+  function extendDeadline(extraBytes: number): void {
+    until += (extraBytes / slowestBytesPerSecond) * 1000;
     clearTimeout(timer);
     timer = setTimeout(
       () => controller.abort(new DOMException('it took too long', 'TimeoutError')),
@@ -145,10 +146,10 @@ interface AdaptiveSlots {
 
 /** @param asksToSlowDown whether an error should lower the limit */
 export function createAdaptiveLimiter(
-  most: number,
+  maxRequests: number,
   asksToSlowDown: (error: unknown) => boolean,
 ): AdaptiveSlots {
-  const slots = new Semaphore(most);
+  const slots = new Semaphore(maxRequests);
   let successes = 0;
   /** Counts the reductions. Requests that started before the latest one do not affect the limit again. */
   let slowedDown = 0;
@@ -156,17 +157,17 @@ export function createAdaptiveLimiter(
   return {
     async run(work, signal) {
       const release = await slots.acquire({ signal });
-      const began = slowedDown;
+      const slowdownsAtStart = slowedDown;
       try {
         const result = await work();
-        if (began === slowedDown) successes += 1;
-        if (slots.capacity < most && successes >= slots.capacity) {
+        if (slowdownsAtStart === slowedDown) successes += 1;
+        if (slots.capacity < maxRequests && successes >= slots.capacity) {
           slots.capacity += 1;
           successes = 0;
         }
         return result;
       } catch (error) {
-        if (began === slowedDown && asksToSlowDown(error)) {
+        if (slowdownsAtStart === slowedDown && asksToSlowDown(error)) {
           slowedDown += 1;
           slots.capacity = Math.max(1, Math.floor(slots.capacity / 2));
           successes = 0;
@@ -200,9 +201,10 @@ export function createServerClock(): ServerClock {
   let offset: number | undefined;
   return {
     observe(date) {
-      const seen = Date.parse(date ?? '') - Date.now();
-      if (Number.isNaN(seen)) return;
-      if (offset === undefined || seen > offset || seen < offset - 2000) offset = seen;
+      const measuredOffset = Date.parse(date ?? '') - Date.now();
+      if (Number.isNaN(measuredOffset)) return;
+      if (offset === undefined || measuredOffset > offset || measuredOffset < offset - 2000)
+        offset = measuredOffset;
     },
     get offset() {
       return offset;

@@ -142,9 +142,9 @@ needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
 describe('with missing permissions', () => {
   const root = temporaryRoot();
   const isRoot = process.getuid?.() === 0;
-  const nobody = 65534;
+  const unprivilegedUid = 65534;
   /** Root switches to another user. Any other user is already subject to permissions. */
-  const asOther = isRoot ? [`--as-user=${nobody}`] : [];
+  const asOther = isRoot ? [`--as-user=${unprivilegedUid}`] : [];
   const denied = { code: 'storage.denied', retryable: false };
 
   /** Runs operations on a store that contains one object and whose folders have the given mode. */
@@ -203,7 +203,7 @@ describe('with missing permissions', () => {
       await mkdir(path.join(above, 'mine'), { recursive: true });
       await chmod(root.path, 0o711);
       await chmod(above, 0o711);
-      await chown(path.join(above, 'mine'), nobody, nobody);
+      await chown(path.join(above, 'mine'), unprivilegedUid, unprivilegedUid);
       const { answers } = await runOperations(path.join(above, 'mine'), [...asOther, 'put:a/b:10', 'list']);
       expect(answers).toMatchObject([{ result: 'created' }, { result: ['a/b'] }]);
     });

@@ -47,12 +47,12 @@ export function withFileOwner(disk: Disk, owner: Owner): Disk {
  * @returns the owner that files in the folder should get, as `ownerForNewFiles` returns it
  */
 export async function makeFolderForOwner(folder: string, mode: number): Promise<Owner | undefined> {
-  const whole = path.resolve(folder);
-  const first = await mkdir(whole, { recursive: true, mode });
+  const absolutePath = path.resolve(folder);
+  const first = await mkdir(absolutePath, { recursive: true, mode });
   if (process.geteuid?.() !== ROOT) return undefined;
-  const owner = ownerForNewFiles(await stat(first === undefined ? whole : path.dirname(first)));
+  const owner = ownerForNewFiles(await stat(first === undefined ? absolutePath : path.dirname(first)));
   if (owner === undefined || first === undefined) return owner;
-  const createdFolders = [whole];
+  const createdFolders = [absolutePath];
   while (createdFolders[0] !== first) createdFolders.unshift(path.dirname(createdFolders[0]!));
   for (const each of createdFolders) await chownFolder(each, owner);
   return owner;

@@ -35,12 +35,12 @@ export interface FileTree {
  */
 export async function openFileTree(
   root: string,
-  given: Disk,
+  givenDisk: Disk,
   url: string = pathToFileURL(root).href,
 ): Promise<FileTree> {
-  const opened = await statFolder(given, root, url);
-  const owner = given.isRemote === true ? undefined : ownerForNewFiles(opened);
-  const disk = owner === undefined ? given : withFileOwner(given, owner);
+  const rootStats = await statFolder(givenDisk, root, url);
+  const owner = givenDisk.isRemote === true ? undefined : ownerForNewFiles(rootStats);
+  const disk = owner === undefined ? givenDisk : withFileOwner(givenDisk, owner);
   const durableFolders = await canSyncFolders(disk, root);
 
   return {
@@ -51,10 +51,10 @@ export async function openFileTree(
     temporaryFolder: path.join(root, temporaryFolderName),
     cleanup: createBackgroundCleanup(),
     // New folders inherit the permissions that the owner chose for the root.
-    folders: createFolderManager(disk, root, opened.mode & 0o777, durableFolders),
+    folders: createFolderManager(disk, root, rootStats.mode & 0o777, durableFolders),
     async assertRootUnchanged() {
       const now = await statFolder(disk, root, url);
-      if (now.dev !== opened.dev || now.ino !== opened.ino)
+      if (now.dev !== rootStats.dev || now.ino !== rootStats.ino)
         throw missingError(url, 'was replaced or unmounted');
     },
   };
@@ -83,8 +83,8 @@ async function canSyncFolders(disk: Disk, root: string): Promise<boolean> {
   }
 }
 
-function missingError(url: string, says: string, cause?: unknown): StorageError {
-  return new StorageError('storage.missing', `The store's folder ${url} ${says}.`, {
+function missingError(url: string, subject: string, cause?: unknown): StorageError {
+  return new StorageError('storage.missing', `The store's folder ${url} ${subject}.`, {
     advice: 'Check the path, and that the disk is mounted. Use init to create a new store.',
     cause,
   });
@@ -107,15 +107,15 @@ interface BackgroundCleanup {
 }
 
 function createBackgroundCleanup(): BackgroundCleanup {
-  const running = new Set<Promise<unknown>>();
+  const runningWork = new Set<Promise<unknown>>();
   return {
     add(work) {
-      running.add(work);
-      const forget = (): void => void running.delete(work);
+      runningWork.add(work);
+      const forget = (): void => void runningWork.delete(work);
       work.then(forget, forget);
     },
     async done() {
-      while (running.size > 0) await Promise.allSettled(running);
+      while (runningWork.size > 0) await Promise.allSettled(runningWork);
     },
   };
 }

@@ -28,7 +28,7 @@ export interface Folders {
  */
 export function createFolderManager(disk: Disk, root: string, mode: number, durable: boolean): Folders {
   const ensured = new Map<string, Promise<void>>();
-  const seen = new Set<string>([root]);
+  const seenFolders = new Set<string>([root]);
   const sync = createFolderSync(async (folder) => {
     if (durable) await disk.syncFolder(folder);
   });
@@ -38,11 +38,11 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
    * folder existed, because the process that created it may not have flushed it.
    */
   async function make(folder: string): Promise<void> {
-    const above = path.dirname(folder);
+    const parentFolder = path.dirname(folder);
     // On a remote disk, check the whole path concurrently to save round trips.
     const checking = disk.isRemote === true ? exists(folder) : undefined;
     checking?.catch(() => undefined);
-    await ensure(above);
+    await ensure(parentFolder);
     // If folders cannot be flushed, an existing folder needs no further work.
     if (!durable && (await (checking ?? exists(folder)))) return;
     try {
@@ -51,29 +51,29 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
       if (!hasSystemCode(error, 'EEXIST')) throw error;
       if (!(await exists(folder))) throw fileInTheWayError(path.relative(root, folder));
     }
-    await sync(above);
-    seen.add(folder);
+    await sync(parentFolder);
+    seenFolders.add(folder);
   }
 
   function ensure(folder: string): Promise<void> {
     if (folder === root) return Promise.resolve();
-    const known = ensured.get(folder);
-    if (known !== undefined) return known;
-    const making = make(folder);
-    ensured.set(folder, making);
-    making.catch(() => ensured.delete(folder));
-    return making;
+    const cachedCreation = ensured.get(folder);
+    if (cachedCreation !== undefined) return cachedCreation;
+    const pendingCreation = make(folder);
+    ensured.set(folder, pendingCreation);
+    pendingCreation.catch(() => ensured.delete(folder));
+    return pendingCreation;
   }
 
   async function exists(folder: string): Promise<boolean> {
-    if (seen.has(folder)) return true;
+    if (seenFolders.has(folder)) return true;
     // On a remote disk, check all levels concurrently. The result is ignored if a parent turns out to be a
     // link.
     const checking = disk.isRemote === true ? isFolder(folder) : undefined;
     checking?.catch(() => undefined);
     if (!(await exists(path.dirname(folder)))) return false;
     if (!(await (checking ?? isFolder(folder)))) return false;
-    seen.add(folder);
+    seenFolders.add(folder);
     return true;
   }
 
@@ -91,7 +91,7 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
   function forget(folder: string): void {
     for (let at = folder; at !== root; at = path.dirname(at)) {
       ensured.delete(at);
-      seen.delete(at);
+      seenFolders.delete(at);
     }
   }
 
@@ -99,9 +99,9 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
     ensure,
     sync,
     exists,
-    found: (folder) => void seen.add(folder),
+    found: (folder) => void seenFolders.add(folder),
     forget,
-    knownIn: (folder) => [...seen].filter((each) => each !== root && path.dirname(each) === folder),
+    knownIn: (folder) => [...seenFolders].filter((each) => each !== root && path.dirname(each) === folder),
   };
 }
 
@@ -130,19 +130,19 @@ function fileInTheWayError(name: string): StorageError {
 export function createFolderSync(
   syncFolder: (folder: string) => Promise<void>,
 ): (folder: string) => Promise<void> {
-  const running = new Map<string, Promise<void>>();
+  const runningFlushes = new Map<string, Promise<void>>();
   const queued = new Map<string, Promise<void>>();
 
   function start(folder: string): Promise<void> {
-    const flush = syncFolder(folder).finally(() => running.delete(folder));
-    running.set(folder, flush);
+    const flush = syncFolder(folder).finally(() => runningFlushes.delete(folder));
+    runningFlushes.set(folder, flush);
     return flush;
   }
 
   return (folder) => {
     const next = queued.get(folder);
     if (next !== undefined) return next;
-    const current = running.get(folder);
+    const current = runningFlushes.get(folder);
     if (current === undefined) return start(folder);
 
     const startNext = (): Promise<void> => {

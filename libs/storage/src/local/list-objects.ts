@@ -22,30 +22,32 @@ export async function* listObjects(
   run: RunPiece,
 ): AsyncGenerator<ObjectInfo> {
   const cachedStats = new Map<string, Stats>();
-  const read = (folder: string): Promise<string[]> => run(() => readEntries(tree, folder, cachedStats));
-  const ahead = new Map<string, Promise<string[]>>();
+  const readFolderEntries = (folder: string): Promise<string[]> =>
+    run(() => readEntries(tree, folder, cachedStats));
+  const prefetchedFolders = new Map<string, Promise<string[]>>();
   const readAhead = (names: readonly string[], folder: string): void => {
     if (tree.disk.isRemote !== true) return;
     for (const name of names) {
-      if (ahead.size >= foldersAhead) return;
-      if (!name.endsWith('/') || !isNameSegment(name.slice(0, -1)) || ahead.has(folder + name)) continue;
-      const reading = read(folder + name);
+      if (prefetchedFolders.size >= foldersAhead) return;
+      if (!name.endsWith('/') || !isNameSegment(name.slice(0, -1)) || prefetchedFolders.has(folder + name))
+        continue;
+      const pendingRead = readFolderEntries(folder + name);
       // Avoid an unhandled rejection if the listing ends before it reaches this folder.
-      reading.catch(() => undefined);
-      ahead.set(folder + name, reading);
+      pendingRead.catch(() => undefined);
+      prefetchedFolders.set(folder + name, pendingRead);
     }
   };
   const readFolder = async (folder: string): Promise<string[]> => {
     signal?.throwIfAborted();
-    const names = await (ahead.get(folder) ?? read(folder));
-    ahead.delete(folder);
+    const names = await (prefetchedFolders.get(folder) ?? readFolderEntries(folder));
+    prefetchedFolders.delete(folder);
     readAhead(names, folder);
     return names;
   };
   // Start reading subfolders that are already known, without waiting for the parent's listing.
-  const known = tree.folders.knownIn(path.join(tree.root, prefix.slice(0, -1)));
+  const knownFolders = tree.folders.knownIn(path.join(tree.root, prefix.slice(0, -1)));
   readAhead(
-    known.map((folder) => `${path.basename(folder)}/`),
+    knownFolders.map((folder) => `${path.basename(folder)}/`),
     prefix,
   );
   for await (const names of walkNames(prefix, readFolder, batchSize, after)) {
@@ -68,25 +70,29 @@ export async function listFolders(tree: FileTree, prefix: string): Promise<strin
   return [...new Set(names)].sort();
 }
 
-/** @param known receives the metadata of each file, if the disk provides it with the listing */
-async function readEntries(tree: FileTree, folder: string, known?: Map<string, Stats>): Promise<string[]> {
+/** @param knownStats receives the metadata of each file, if the disk provides it with the listing */
+async function readEntries(
+  tree: FileTree,
+  folder: string,
+  knownStats?: Map<string, Stats>,
+): Promise<string[]> {
   // Remove the trailing slash of the prefix.
   const folderPath = path.join(tree.root, folder.slice(0, -1));
   try {
     const { disk } = tree;
     // Start reading early. The result is discarded if the folder turns out to be a link.
-    const reading = disk.isRemote === true ? disk.readFolderStats?.(folderPath) : undefined;
-    reading?.catch(() => undefined);
+    const pendingRead = disk.isRemote === true ? disk.readFolderStats?.(folderPath) : undefined;
+    pendingRead?.catch(() => undefined);
     if (!(await tree.folders.exists(folderPath))) return [];
-    if (known === undefined || disk.readFolderStats === undefined) {
-      return reading === undefined
+    if (knownStats === undefined || disk.readFolderStats === undefined) {
+      return pendingRead === undefined
         ? await disk.readFolder(folderPath)
-        : (await reading).map(({ name }) => name);
+        : (await pendingRead).map(({ name }) => name);
     }
-    const entries = await (reading ?? disk.readFolderStats(folderPath));
+    const entries = await (pendingRead ?? disk.readFolderStats(folderPath));
     for (const { name, stats } of entries) {
       if (name.endsWith('/')) tree.folders.found(path.join(folderPath, name.slice(0, -1)));
-      else known.set(folder + name, stats);
+      else knownStats.set(folder + name, stats);
     }
     return entries.map(({ name }) => name);
   } catch (error) {
@@ -100,11 +106,11 @@ async function readEntries(tree: FileTree, folder: string, known?: Map<string, S
 async function statEntry(
   tree: FileTree,
   name: string,
-  known: Map<string, Stats>,
+  knownStats: Map<string, Stats>,
 ): Promise<ObjectInfo | undefined> {
-  const cachedStats = known.get(name);
+  const cachedStats = knownStats.get(name);
   if (cachedStats !== undefined) {
-    known.delete(name);
+    knownStats.delete(name);
     return toObjectInfo(name, cachedStats);
   }
   try {
@@ -142,15 +148,15 @@ export async function* walkNames(
   /** The stack of open folders. Each has its remaining entries in reverse order. */
   const entered = [{ folder: prefix, ahead: await readRemaining(prefix) }];
   let batch: string[] = [];
-  for (let here = entered.at(-1); here !== undefined; here = entered.at(-1)) {
-    const entry = here.ahead.pop();
+  for (let currentFolder = entered.at(-1); currentFolder !== undefined; currentFolder = entered.at(-1)) {
+    const entry = currentFolder.ahead.pop();
     if (entry === undefined) {
       entered.pop();
     } else if (entry.endsWith('/')) {
-      const folder = here.folder + entry;
+      const folder = currentFolder.folder + entry;
       entered.push({ folder, ahead: await readRemaining(folder) });
     } else {
-      batch.push(here.folder + entry);
+      batch.push(currentFolder.folder + entry);
       if (batch.length === batchSize) {
         yield batch;
         batch = [];

@@ -91,20 +91,24 @@ async function readExactly(
 ): Promise<Buffer> {
   // Avoid Node's shared buffer pool, because the caller may transfer the memory to a worker thread.
   const bytes = Buffer.allocUnsafeSlow(length);
-  for (let done = 0; done < length;) {
+  for (let bytesDone = 0; bytesDone < length;) {
     signal?.throwIfAborted();
     const { bytesRead } = await file.read({
       buffer: bytes,
-      offset: done,
-      length: Math.min(length - done, bytesAtOnce),
-      position: offset + done,
+      offset: bytesDone,
+      length: Math.min(length - bytesDone, bytesAtOnce),
+      position: offset + bytesDone,
     });
     if (bytesRead === 0) {
-      throw new StorageError('storage.io', `${name} ended after ${offset + done} bytes while it was read.`, {
-        advice: 'The file was truncated. Run check on the store.',
-      });
+      throw new StorageError(
+        'storage.io',
+        `${name} ended after ${offset + bytesDone} bytes while it was read.`,
+        {
+          advice: 'The file was truncated. Run check on the store.',
+        },
+      );
     }
-    done += bytesRead;
+    bytesDone += bytesRead;
   }
   return bytes;
 }

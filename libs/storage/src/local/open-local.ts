@@ -73,14 +73,14 @@ export async function openLocal(
 
 /** Creates a folder and its parents durably. Returns false if the folder already existed. */
 async function makeFolders(disk: Disk, folder: string): Promise<boolean> {
-  const above = path.dirname(folder);
+  const parentFolder = path.dirname(folder);
   let created = await makeFolder(disk, folder);
   if (created === 'nothing-above') {
-    await makeFolders(disk, above);
+    await makeFolders(disk, parentFolder);
     created = await makeFolder(disk, folder);
     if (created === 'nothing-above') throw cannotCreateError(folder);
   }
-  await syncIfPossible(disk, above);
+  await syncIfPossible(disk, parentFolder);
   return created === 'made';
 }
 

@@ -37,7 +37,7 @@ export async function putObject(
   return outcome;
 }
 
-interface Put {
+interface PutResult {
   readonly outcome: 'created' | 'exists';
   /** The check of the root folder, if it was already started. */
   readonly isThere?: Promise<void> | undefined;
@@ -48,20 +48,20 @@ async function putWithRetry(
   name: string,
   parts: readonly Uint8Array[],
   signal: AbortSignal | undefined,
-): Promise<Put> {
+): Promise<PutResult> {
   const target = path.join(tree.root, name);
   const isRemote = tree.disk.isRemote === true;
   // Create the folder while the data is being sent. A failure surfaces later, when the object is linked.
   if (isRemote) tree.folders.ensure(path.dirname(target)).catch(() => undefined);
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
-    const making = isRemote ? startCreatingTemporaryFile(tree) : undefined;
+    const pendingCreation = isRemote ? startCreatingTemporaryFile(tree) : undefined;
     let isNeeded = false;
     try {
       if ((await objectExists(tree, target)) && (await makeDurable(tree, name))) return { outcome: 'exists' };
       isNeeded = true;
     } finally {
-      if (!isNeeded && making !== undefined)
-        tree.cleanup.add(making.then((temporary) => discardTemporaryFile(tree, temporary)));
+      if (!isNeeded && pendingCreation !== undefined)
+        tree.cleanup.add(pendingCreation.then((temporary) => discardTemporaryFile(tree, temporary)));
     }
 
     let isThere: Promise<void> | undefined;
@@ -77,7 +77,7 @@ async function putWithRetry(
       else await removing;
       return published;
     };
-    const outcome = await withTemporaryFile(tree, writeAndPublish, making);
+    const outcome = await withTemporaryFile(tree, writeAndPublish, pendingCreation);
     if (outcome === 'created') {
       await tree.folders.sync(path.dirname(target));
       return { outcome: 'created', isThere };
@@ -92,10 +92,10 @@ async function putWithRetry(
 
 /** Starts creating the temporary file while the server is still being asked whether the object exists. */
 function startCreatingTemporaryFile(tree: FileTree): Promise<TemporaryFile> {
-  const making = createTemporaryFile(tree);
+  const pendingCreation = createTemporaryFile(tree);
   // Avoid an unhandled rejection if the file is never used.
-  making.catch(() => undefined);
-  return making;
+  pendingCreation.catch(() => undefined);
+  return pendingCreation;
 }
 
 /**
@@ -153,8 +153,11 @@ async function linkIntoPlace(tree: FileTree, temporary: string, target: string):
 /** On NFS the reply to a link can be lost, and the repeated request then finds its own link. */
 async function isSameFile(tree: FileTree, temporary: string, target: string): Promise<boolean> {
   try {
-    const [ours, theirs] = await Promise.all([tree.disk.lstat(temporary), tree.disk.lstat(target)]);
-    return ours.dev === theirs.dev && ours.ino === theirs.ino;
+    const [temporaryStats, targetStats] = await Promise.all([
+      tree.disk.lstat(temporary),
+      tree.disk.lstat(target),
+    ]);
+    return temporaryStats.dev === targetStats.dev && temporaryStats.ino === targetStats.ino;
   } catch (error) {
     if (hasSystemCode(error, 'ENOENT')) return false;
     throw error;
@@ -222,14 +225,14 @@ function* splitIntoBatches(parts: readonly Uint8Array[]): Generator<Uint8Array[]
 
 /** Returns the parts without their first `count` bytes. */
 function dropLeadingBytes(parts: Uint8Array[], count: number): Uint8Array[] {
-  let left = count;
+  let bytesLeft = count;
   let at = 0;
-  while (at < parts.length && left >= parts[at]!.byteLength) {
-    left -= parts[at]!.byteLength;
+  while (at < parts.length && bytesLeft >= parts[at]!.byteLength) {
+    bytesLeft -= parts[at]!.byteLength;
     at += 1;
   }
   const rest = parts.slice(at);
-  if (left > 0) rest[0] = rest[0]!.subarray(left);
+  if (bytesLeft > 0) rest[0] = rest[0]!.subarray(bytesLeft);
   return rest;
 }
 

@@ -35,11 +35,11 @@ describe('translateSystemError', () => {
   });
 
   it('returns storage errors, aborts and programming errors unchanged', () => {
-    const said = new StorageError('storage.not-found', 'It is not there.');
+    const storageError = new StorageError('storage.not-found', 'It is not there.');
     const aborted = AbortSignal.abort().reason as unknown;
     const mistake = new TypeError('x is not a function');
     const misuse = Object.assign(new TypeError('bad argument'), { code: 'ERR_INVALID_ARG_TYPE' });
-    for (const error of [said, aborted, mistake, misuse, 'text', undefined, null]) {
+    for (const error of [storageError, aborted, mistake, misuse, 'text', undefined, null]) {
       expect(translateSystemError(error, 'put a', 'file:///srv')).toBe(error);
     }
   });

@@ -33,7 +33,7 @@ export function systemError(code: string, syscall: string, cause?: unknown): Nod
   });
 }
 
-const full = {
+const noSpace = {
   code: 'storage.full',
   advice: 'Free some space or enlarge the disk. To delete old backups, add --prune to your `forget` command.',
 } as const;
@@ -45,7 +45,7 @@ const denied: ErrorDescription = {
     'Run as the user who owns the store. If you already do, some files in it belong to another user. Fix that as root with `chown -R --reference=FOLDER FOLDER`.',
 };
 
-const failing: ErrorDescription = {
+const ioFailure: ErrorDescription = {
   code: 'storage.io',
   says: 'the disk or its file system reported an I/O error',
   advice: 'Check the kernel log and the health of the disk, then run check on the store.',
@@ -75,8 +75,8 @@ const busy = {
  * was lost.
  */
 const meanings: Readonly<Record<string, ErrorDescription>> = {
-  ENOSPC: { ...full, says: 'no space is left on the disk' },
-  EDQUOT: { ...full, says: 'the quota is used up' },
+  ENOSPC: { ...noSpace, says: 'no space is left on the disk' },
+  EDQUOT: { ...noSpace, says: 'the quota is used up' },
   EFBIG: {
     code: 'storage.too-large',
     says: 'the file would be larger than the file system or a limit of this process allows',
@@ -89,7 +89,7 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
   },
   EACCES: denied,
   EPERM: denied,
-  EIO: failing,
+  EIO: ioFailure,
   EREMOTEIO: {
     code: 'storage.io',
     says: 'the server reported a failure without a reason (possibly a quota, a full disk or a fault)',
@@ -100,7 +100,7 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
     says: 'the server violated the protocol',
     advice: "Check that the address points to the right server, and check that server's log.",
   },
-  EUCLEAN: failing,
+  EUCLEAN: ioFailure,
   ENAMETOOLONG: {
     code: 'storage.name-too-long',
     says: 'the path is longer than the file system allows',
@@ -140,6 +140,6 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
 export function translateSystemError(error: unknown, operation: string, url: string): unknown {
   const system = systemCode(error);
   if (system === undefined) return error;
-  const meaning = meanings[system] ?? { ...failing, says: `the file system answered ${system}` };
-  return operationError(meaning, operation, url, { system }, error);
+  const description = meanings[system] ?? { ...ioFailure, says: `the file system answered ${system}` };
+  return operationError(description, operation, url, { system }, error);
 }

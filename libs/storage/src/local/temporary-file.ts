@@ -67,9 +67,9 @@ export async function discardTemporaryFile(
 export async function withTemporaryFile<T>(
   tree: FileTree,
   work: (temporary: TemporaryFile) => Promise<T>,
-  making = createTemporaryFile(tree),
+  pendingCreation = createTemporaryFile(tree),
 ): Promise<T> {
-  const temporary = await making;
+  const temporary = await pendingCreation;
   try {
     return await work(temporary);
   } catch (error) {

@@ -25,8 +25,9 @@ export async function readAwsProfile(address: S3Address): Promise<AwsProfile> {
   const profile = { ...credentialsFile[name], ...configFile[name] };
 
   function findEndpoint(): string | undefined {
-    const ignored = env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'] ?? profile['ignore_configured_endpoint_urls'];
-    if (address.endpoint !== undefined || ignored?.toLowerCase() === 'true') return undefined;
+    const ignoreSetting =
+      env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'] ?? profile['ignore_configured_endpoint_urls'];
+    if (address.endpoint !== undefined || ignoreSetting?.toLowerCase() === 'true') return undefined;
     const variable = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
     if (variable) return variable;
     const section = profile['services'];

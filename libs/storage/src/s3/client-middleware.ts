@@ -35,7 +35,7 @@ const MAX_XML_TAGS = 100_000;
 function limitBodySize(body: Readable, mostBytes: number): Readable {
   let bytes = 0;
   let tags = 0;
-  const counted = new Transform({
+  const countingStream = new Transform({
     transform(part: Buffer, _encoding, done) {
       bytes += part.length;
       for (let at = part.indexOf('<'); at !== -1; at = part.indexOf('<', at + 1)) tags++;
@@ -47,9 +47,9 @@ function limitBodySize(body: Readable, mostBytes: number): Readable {
       done(new StorageError('storage.bad-answer', `The server's answer has more than ${limit}.`));
     },
   });
-  body.once('error', (error) => counted.destroy(error));
-  counted.once('close', () => body.destroy());
-  return body.pipe(counted);
+  body.once('error', (error) => countingStream.destroy(error));
+  countingStream.once('close', () => body.destroy());
+  return body.pipe(countingStream);
 }
 
 /** Updates the clock estimate from every response, including errors. */

@@ -72,9 +72,9 @@ async function thaw(
   try {
     return toThawOutcome(await sendRestoreRequest({ Days: days }));
   } catch (error) {
-    const known = await interpretThawError(s3, key, version, error, abortSignal);
-    if (known === 'stays-for-good') return toThawOutcome(await sendRestoreRequest({}));
-    if (known !== undefined) return known;
+    const knownError = await interpretThawError(s3, key, version, error, abortSignal);
+    if (knownError === 'stays-for-good') return toThawOutcome(await sendRestoreRequest({}));
+    if (knownError !== undefined) return knownError;
     throw toTierError(name, tier, error) ?? error;
   }
 }

@@ -192,7 +192,7 @@ describe('expired credentials are reported with advice on renewing them:', () =>
   it.each([
     ['the SSO session has expired', { accessToken: 'token', expiresAt: '2026-01-01T00:00:00Z' }],
     ['there is no valid SSO session', undefined],
-  ])('%s', async (says, token) => {
+  ])('%s', async (expectedMessage, token) => {
     const profile = ['sso_session = company', 'sso_account_id = 123456789012', 'sso_role_name = backups'];
     const session = ['sso_start_url = https://example.com/start', 'sso_region = us-east-1'];
     const config = ['[profile work]', ...profile, '[sso-session company]', ...session, ''];
@@ -205,7 +205,7 @@ describe('expired credentials are reported with advice on renewing them:', () =>
     }
     await expect(putAndGet(`${address}&profile=work`, 'a')).rejects.toMatchObject({
       code: 'storage.bad-credentials',
-      message: expect.stringContaining(says) as string,
+      message: expect.stringContaining(expectedMessage) as string,
       advice: expect.stringContaining('`aws sso login --profile work`') as string,
     });
   });

@@ -45,9 +45,11 @@ export function ensureHomeVariable(): void {
  * would treat as part of the secret. Returns undefined if there is no such newline.
  */
 function trimmedEnvironmentCredentials({ profile }: S3Address): OpenOptions['s3Credentials'] {
-  const read = (name: string): string => process.env[name] ?? '';
-  const [id, secret, token] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map(read);
-  const isMeant = profile === undefined && read('AWS_PROFILE') === '' && id !== '' && secret !== '';
+  const readVariable = (name: string): string => process.env[name] ?? '';
+  const [id, secret, token] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map(
+    readVariable,
+  );
+  const isMeant = profile === undefined && readVariable('AWS_PROFILE') === '' && id !== '' && secret !== '';
   if (!isMeant || ![id, secret, token].some((value) => value!.endsWith('\n'))) return undefined;
   const credentials: S3Credentials = {
     accessKeyId: withoutLineEnding(id!),

@@ -107,10 +107,10 @@ async function deleteWithoutListingVersions(
   if (marker !== undefined) throw cannotListVersionsError(s3, key, 'was hidden, but not removed');
 }
 
-function cannotListVersionsError({ address }: S3Connection, key: string, what: string): StorageError {
+function cannotListVersionsError({ address }: S3Connection, key: string, subject: string): StorageError {
   return new StorageError(
     'storage.denied',
-    `${key} in the bucket ${address.bucket} ${what}: the bucket keeps versions, and these credentials may not list them.`,
+    `${key} in the bucket ${address.bucket} ${subject}: the bucket keeps versions, and these credentials may not list them.`,
     { advice: 'Deleting needs s3:ListBucketVersions, s3:DeleteObject and s3:DeleteObjectVersion.' },
   );
 }

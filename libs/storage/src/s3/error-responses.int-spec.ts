@@ -244,7 +244,7 @@ describe('the error explains the problem with a server', () => {
     await once(tls, 'listening');
     plain = await startHostileServer();
     const [port] = await freePorts(1);
-    const [nobody, nameless, untrusted, spoken] = await Promise.all(
+    const [refusedConnection, nameless, untrusted, spoken] = await Promise.all(
       [
         `s3://bucket/?endpoint=http://127.0.0.1:${port}`,
         's3://bucket/?endpoint=http://no-such-host.invalid',
@@ -252,7 +252,7 @@ describe('the error explains the problem with a server', () => {
         `s3://bucket/?endpoint=${plain.endpoint.replace('http:', 'https:')}`,
       ].map((url) => captureError(url)),
     );
-    failures = { nobody: nobody!, nameless: nameless!, untrusted: untrusted!, plain: spoken! };
+    failures = { nobody: refusedConnection!, nameless: nameless!, untrusted: untrusted!, plain: spoken! };
   });
 
   afterAll(async () => {

@@ -32,11 +32,11 @@ export function lifecycleRules(s3: S3Connection): Lifecycle {
     rules: ({ signal } = {}) =>
       s3.request('read the lifecycle rules of the bucket', signal, 0, async (abortSignal) => {
         try {
-          const found = await s3.client.send(
+          const lifecycle = await s3.client.send(
             new GetBucketLifecycleConfigurationCommand({ Bucket: s3.address.bucket }),
             { abortSignal },
           );
-          const rules = selectRules(s3.address.prefix, found);
+          const rules = selectRules(s3.address.prefix, lifecycle);
           if (!rules?.some(({ storageClass }) => storageClass === INTELLIGENT_TIERING)) return rules;
           const archives = await readArchiveConfigurations(s3, abortSignal);
           return rules.flatMap((rule) => withArchiveTransitions(rule, s3.address.prefix, archives));
@@ -95,7 +95,7 @@ async function readArchiveConfigurations(
   s3: S3Connection,
   abortSignal: AbortSignal,
 ): Promise<readonly IntelligentTieringConfiguration[] | undefined> {
-  const found: IntelligentTieringConfiguration[] = [];
+  const tieringConfigurations: IntelligentTieringConfiguration[] = [];
   try {
     for (
       let next: string | undefined, page = 0;
@@ -109,10 +109,10 @@ async function readArchiveConfigurations(
         }),
         { abortSignal },
       );
-      found.push(...(answer.IntelligentTieringConfigurationList ?? []));
+      tieringConfigurations.push(...(answer.IntelligentTieringConfigurationList ?? []));
       next = answer.IsTruncated === true ? answer.NextContinuationToken : undefined;
     }
-    return found;
+    return tieringConfigurations;
   } catch (error) {
     if (UNKNOWN.includes(getHttpStatus(error) ?? 0)) return undefined;
     throw error;
@@ -127,22 +127,30 @@ function withArchiveTransitions(
 ): LifecycleRule[] {
   if (rule.storageClass !== INTELLIGENT_TIERING) return [rule];
   if (archives === undefined) return [{ ...rule, mayFreeze: true }];
-  const frozen = archives.flatMap(({ Id: id, Filter: filter, Status: status, Tierings: tierings = [] }) => {
-    const scope =
-      status === 'Enabled' ? getRuleScope({ ID: id, Filter: filter } as S3Rule, place) : undefined;
-    const [first] = [...tierings].sort((a, b) => a.Days! - b.Days!);
-    if (scope === undefined || first === undefined) return [];
-    const [shorter, prefix] = [rule.prefix, scope.prefix].sort((a, b) => a.length - b.length) as [
-      string,
-      string,
-    ];
-    if (!prefix.startsWith(shorter)) return [];
-    const minBytes = Math.max(rule.minBytes, MIN_TRANSITION_BYTES);
-    return [
-      { ...rule, prefix, minBytes, storageClass: first.AccessTier, afterDays: rule.afterDays + first.Days! },
-    ];
-  });
-  return [rule, ...frozen];
+  const archiveRules = archives.flatMap(
+    ({ Id: id, Filter: filter, Status: status, Tierings: tierings = [] }) => {
+      const scope =
+        status === 'Enabled' ? getRuleScope({ ID: id, Filter: filter } as S3Rule, place) : undefined;
+      const [first] = [...tierings].sort((a, b) => a.Days! - b.Days!);
+      if (scope === undefined || first === undefined) return [];
+      const [shorter, prefix] = [rule.prefix, scope.prefix].sort((a, b) => a.length - b.length) as [
+        string,
+        string,
+      ];
+      if (!prefix.startsWith(shorter)) return [];
+      const minBytes = Math.max(rule.minBytes, MIN_TRANSITION_BYTES);
+      return [
+        {
+          ...rule,
+          prefix,
+          minBytes,
+          storageClass: first.AccessTier,
+          afterDays: rule.afterDays + first.Days!,
+        },
+      ];
+    },
+  );
+  return [rule, ...archiveRules];
 }
 
 type RuleScope = Pick<LifecycleRule, 'id' | 'prefix' | 'minBytes' | 'maxBytes'> & {
@@ -156,18 +164,18 @@ type RuleScope = Pick<LifecycleRule, 'id' | 'prefix' | 'minBytes' | 'maxBytes'> 
 function getRuleScope(rule: S3Rule, place: string): RuleScope | undefined {
   const { ID: id, Filter: filter } = rule;
   // Older rules, and those of other servers, have the prefix outside the filter.
-  const { Prefix: old } = rule as { readonly Prefix?: string };
+  const { Prefix: legacyPrefix } = rule as { readonly Prefix?: string };
   const { And: and } = filter ?? {};
   if (filter?.Tag !== undefined || (and?.Tags?.length ?? 0) > 0) return undefined;
-  const prefix = and?.Prefix ?? filter?.Prefix ?? old ?? '';
+  const prefix = and?.Prefix ?? filter?.Prefix ?? legacyPrefix ?? '';
   if (!prefix.startsWith(place) && !place.startsWith(prefix)) return undefined;
-  const above = and?.ObjectSizeGreaterThan ?? filter?.ObjectSizeGreaterThan;
-  const below = and?.ObjectSizeLessThan ?? filter?.ObjectSizeLessThan;
+  const sizeGreaterThan = and?.ObjectSizeGreaterThan ?? filter?.ObjectSizeGreaterThan;
+  const sizeLessThan = and?.ObjectSizeLessThan ?? filter?.ObjectSizeLessThan;
   return {
     id: id ?? '',
     prefix: prefix.slice(place.length),
-    minBytes: above === undefined ? 0 : above + 1,
-    maxBytes: below === undefined ? Infinity : below - 1,
-    hasSizes: above !== undefined || below !== undefined,
+    minBytes: sizeGreaterThan === undefined ? 0 : sizeGreaterThan + 1,
+    maxBytes: sizeLessThan === undefined ? Infinity : sizeLessThan - 1,
+    hasSizes: sizeGreaterThan !== undefined || sizeLessThan !== undefined,
   };
 }

@@ -94,8 +94,12 @@ async function* listObjectPages(
   } while (token !== undefined);
 }
 
-function badListingError(prefix: string, how: string): StorageError {
-  return new StorageError('storage.bad-answer', `The server's listing of ${JSON.stringify(prefix)} ${how}.`, {
-    advice: 'Check the server. Its listings are not compatible with S3.',
-  });
+function badListingError(prefix: string, problem: string): StorageError {
+  return new StorageError(
+    'storage.bad-answer',
+    `The server's listing of ${JSON.stringify(prefix)} ${problem}.`,
+    {
+      advice: 'Check the server. Its listings are not compatible with S3.',
+    },
+  );
 }

@@ -125,8 +125,10 @@ describe('an S3 connection', () => {
   needs('root').it('works for a user without a name or home folder', async () => {
     const url = `s3://bucket/?endpoint=http://127.0.0.1:${port(server)}`;
     const program = resolveTestProgram(path.join(import.meta.dirname, 'testing/read-error-main.ts'));
-    const nobody = ['--import', 'data:text/javascript,process.setuid(54321)'];
-    const { stdout } = await run(process.execPath, [...nobody, program, url], { env: { HOME: '' } });
+    const unprivilegedArguments = ['--import', 'data:text/javascript,process.setuid(54321)'];
+    const { stdout } = await run(process.execPath, [...unprivilegedArguments, program, url], {
+      env: { HOME: '' },
+    });
     expect(JSON.parse(stdout)).toMatchObject({ code: 'none' });
   });
 });

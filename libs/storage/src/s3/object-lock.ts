@@ -103,8 +103,8 @@ async function listVersionIds(
   abortSignal: AbortSignal,
 ): Promise<(string | undefined)[]> {
   try {
-    const found = await listVersions(s3, key, abortSignal);
-    return found.flatMap(({ version, isMarker }) => (isMarker ? [] : [version]));
+    const versions = await listVersions(s3, key, abortSignal);
+    return versions.flatMap(({ version, isMarker }) => (isMarker ? [] : [version]));
   } catch (error) {
     if (isVersioningUnsupported(error) || getHttpStatus(error) === 403) return [undefined];
     throw error;
@@ -169,16 +169,16 @@ async function resolveRetention(
   version: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const shown = toLockState(
+  const stateFromHeaders = toLockState(
     answer.ObjectLockEventHold,
     answer.ObjectLockMode,
     answer.ObjectLockRetainUntilDate,
   );
-  if (shown !== undefined) return shown;
+  if (stateFromHeaders !== undefined) return stateFromHeaders;
   // HEAD silently omits the lock if the credentials may not see it, so ask explicitly.
-  const asked = { Bucket: s3.address.bucket, Key: key, VersionId: version ?? answer.VersionId };
+  const objectRequest = { Bucket: s3.address.bucket, Key: key, VersionId: version ?? answer.VersionId };
   try {
-    const { Retention: retention } = await s3.client.send(new GetObjectRetentionCommand(asked), {
+    const { Retention: retention } = await s3.client.send(new GetObjectRetentionCommand(objectRequest), {
       abortSignal,
     });
     return toLockState(retention?.EventHold, retention?.Mode, retention?.RetainUntilDate);
@@ -195,9 +195,9 @@ async function resolveRetention(
 function toLockState(eventHold = '', mode = '', until: Date | undefined): LockState | undefined {
   const hold = holdToLockState('event-hold', eventHold);
   if (hold !== undefined) return hold;
-  const known = parseLockMode(mode);
-  if (mode === '' || (known !== undefined && until === undefined)) return undefined;
-  return { mode: known ?? 'unknown', until };
+  const knownMode = parseLockMode(mode);
+  if (mode === '' || (knownMode !== undefined && until === undefined)) return undefined;
+  return { mode: knownMode ?? 'unknown', until };
 }
 
 function holdToLockState(mode: 'legal-hold' | 'event-hold', state = ''): LockState | undefined {

@@ -16,8 +16,8 @@ export function objectVersions(s3: S3Connection): Required<ObjectVersions> {
       assertObjectName(name);
       return s3.request(`list the versions of ${name}`, signal, 0, async (abortSignal) => {
         try {
-          const found = await listVersions(s3, s3.address.prefix + name, abortSignal);
-          return found
+          const versions = await listVersions(s3, s3.address.prefix + name, abortSignal);
+          return versions
             .filter(({ isMarker }) => !isMarker)
             .map(({ version, size, modified, isCurrent }) => ({ version, size, modified, isCurrent }));
         } catch (error) {
@@ -73,7 +73,7 @@ export async function listVersions(
   key: string,
   abortSignal: AbortSignal,
 ): Promise<FoundVersion[]> {
-  const found: FoundVersion[] = [];
+  const versions: FoundVersion[] = [];
   let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
   for (;;) {
     const page = await s3.client.send(
@@ -90,7 +90,7 @@ export async function listVersions(
       if (Key !== key) continue;
       if (VersionId === undefined || Size === undefined || LastModified === undefined)
         throw badListingError(`of ${key}`, 'omits the id, size or time of a version');
-      found.push({
+      versions.push({
         version: VersionId,
         isMarker,
         isCurrent: IsLatest === true,
@@ -100,8 +100,8 @@ export async function listVersions(
     }
     // Stop when the listing reaches longer keys with the same prefix.
     const isLast = page.IsTruncated !== true || (page.NextKeyMarker ?? '') > key;
-    if (isLast) return sortNewestFirst(found);
-    if (page.NextKeyMarker === undefined || found.length > MAX_VERSIONS)
+    if (isLast) return sortNewestFirst(versions);
+    if (page.NextKeyMarker === undefined || versions.length > MAX_VERSIONS)
       throw badListingError(`of ${key}`, 'does not end');
     const isSame =
       page.NextKeyMarker === marker.KeyMarker && page.NextVersionIdMarker === marker.VersionIdMarker;
@@ -114,8 +114,8 @@ export async function listVersions(
  * Versions and markers arrive as separate lists, each newest first. Times have whole seconds, so the sort
  * must be stable.
  */
-function sortNewestFirst(found: FoundVersion[]): FoundVersion[] {
-  return found.sort(
+function sortNewestFirst(versions: FoundVersion[]): FoundVersion[] {
+  return versions.sort(
     (a, b) => Number(b.isCurrent) - Number(a.isCurrent) || b.modified.getTime() - a.modified.getTime(),
   );
 }
@@ -167,11 +167,11 @@ async function listDeletedObjects(
   const start = s3.address.prefix + prefix;
   const deleted = new Set<string>();
   const newest = new Map<string, ObjectInfo>();
-  let seen = 0;
+  let seenCount = 0;
   for await (const page of listVersionPages(s3, start, options)) {
-    const found = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
-    seen += found;
-    if (seen > MAX_LISTED || (found === 0 && page.IsTruncated === true))
+    const pageCount = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
+    seenCount += pageCount;
+    if (seenCount > MAX_LISTED || (pageCount === 0 && page.IsTruncated === true))
       throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
     for (const { Key, IsLatest } of page.DeleteMarkers ?? []) {
       if (IsLatest === true && Key?.startsWith(start) === true) deleted.add(Key);
@@ -228,8 +228,12 @@ const UNVERSIONED: readonly number[] = [400, 405, 501];
 
 const NO_VERSIONS: ListObjectVersionsCommandOutput = { $metadata: {} };
 
-function badListingError(what: string, how: string): StorageError {
-  return new StorageError('storage.bad-answer', `The server's listing of the versions ${what} ${how}.`, {
-    advice: 'Check the server. Its listings are not compatible with S3.',
-  });
+function badListingError(subject: string, problem: string): StorageError {
+  return new StorageError(
+    'storage.bad-answer',
+    `The server's listing of the versions ${subject} ${problem}.`,
+    {
+      advice: 'Check the server. Its listings are not compatible with S3.',
+    },
+  );
 }

@@ -15,8 +15,10 @@ import { getMessage, getHttpStatus } from './s3-error.ts';
  * Returns the storage class, or undefined for the default class, which only some servers report as
  * `STANDARD`.
  */
-export function normalizeStorageClass(given: string | undefined): string | undefined {
-  return given === undefined || given === '' || given === 'STANDARD' ? undefined : given;
+export function normalizeStorageClass(storageClass: string | undefined): string | undefined {
+  return storageClass === undefined || storageClass === '' || storageClass === 'STANDARD'
+    ? undefined
+    : storageClass;
 }
 
 export async function statObject(
@@ -125,11 +127,11 @@ async function headFromListing(
   abortSignal: AbortSignal,
 ): Promise<HeadObjectCommandOutput | undefined> {
   if (version !== undefined) return { VersionId: version, $metadata: {} };
-  const { Contents: found = [], $metadata } = await s3.client.send(
+  const { Contents: objects = [], $metadata } = await s3.client.send(
     new ListObjectsV2Command({ Bucket: s3.address.bucket, Prefix: key, MaxKeys: 1 }),
     { abortSignal },
   );
-  if (found[0]?.Key !== key) return undefined;
-  const { Size: ContentLength, LastModified, StorageClass } = found[0];
+  if (objects[0]?.Key !== key) return undefined;
+  const { Size: ContentLength, LastModified, StorageClass } = objects[0];
   return { ContentLength, LastModified, StorageClass: StorageClass as never, $metadata };
 }

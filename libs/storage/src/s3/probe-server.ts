@@ -37,12 +37,12 @@ export async function probeServer(probe: Storage, url: string): Promise<void> {
   const hasCurrentTime = async (): Promise<boolean> =>
     Math.abs(+((await probe.stat('c'))?.modified ?? 0) - +(await probe.now())) < MAX_CLOCK_DIFFERENCE_MS;
 
-  const written: string[] = [];
+  const writtenNames: string[] = [];
   try {
     // The reverse order reveals a server that sorts by time.
     for (const name of NAMES.toReversed()) {
       await expectResult('create new objects', probe.put(name, CONTENTS), 'created');
-      written.push(name);
+      writtenNames.push(name);
     }
     await expectResult('keep an existing object', probe.put('c', Buffer.from('other')), 'exists');
     await expectResult('return what was stored', probe.get('c'), CONTENTS);
@@ -56,6 +56,6 @@ export async function probeServer(probe: Storage, url: string): Promise<void> {
     await expectResult('continue a listing after a name', listNames('b/a'), NAMES.slice(2));
     await expectResult('list folders', probe.folders(''), ['a', 'b']);
   } finally {
-    await Promise.allSettled(written.map((name) => probe.delete(name)));
+    await Promise.allSettled(writtenNames.map((name) => probe.delete(name)));
   }
 }

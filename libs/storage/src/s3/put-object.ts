@@ -46,8 +46,8 @@ export async function putObject(
     ChecksumSHA256: createHash('sha256').update(body).digest('base64'),
     ...buildPutOptions(s3, name),
   };
-  const putIfAbsent = (by: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
-    s3.request(`put ${name}`, by, body.length, (abortSignal) => putOnce(s3, traits, input, abortSignal));
+  const putIfAbsent = (signal: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
+    s3.request(`put ${name}`, signal, body.length, (abortSignal) => putOnce(s3, traits, input, abortSignal));
   let isRefused = false;
   if (traits.putsIfAbsent !== false) {
     const outcome = await putIfAbsent(signal);
@@ -57,7 +57,7 @@ export async function putObject(
       // still stored and the next put repeats the test.
       traits.probe ??= repeatPutForFeatureTest(s3, () => putIfAbsent(undefined))
         .then(
-          (again) => void (traits.putsIfAbsent = again === 'exists'),
+          (secondOutcome) => void (traits.putsIfAbsent = secondOutcome === 'exists'),
           () => undefined,
         )
         .finally(() => (traits.probe = undefined));
@@ -114,7 +114,7 @@ function buildPutOptions(s3: S3Connection, name: string): Partial<PutObjectComma
   };
 }
 
-const TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
 /**
  * Repeats a put to a name that was just written, which only feature tests do. Some servers allow one write
@@ -122,14 +122,14 @@ const TRIES = 3;
  */
 export async function repeatPutForFeatureTest<T>(
   { limits }: Pick<S3Connection, 'limits'>,
-  put: () => Promise<T>,
+  sendPut: () => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
-  for (let tries = 1; ; tries += 1) {
+  for (let attempts = 1; ; attempts += 1) {
     try {
-      return await put();
+      return await sendPut();
     } catch (error) {
-      if (tries === TRIES || !isThrottled(error)) throw error;
+      if (attempts === MAX_ATTEMPTS || !isThrottled(error)) throw error;
       await sleep(limits.sameNameMs, undefined, { signal });
     }
   }

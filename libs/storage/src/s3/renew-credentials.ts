@@ -28,7 +28,7 @@ export function renewRejectedCredentials(client: S3Client): void {
     (next) => async (args) => {
       // A missing region is reported first, because looking for credentials can take seconds.
       await client.config.region();
-      const used = await client.config.credentials();
+      const usedCredentials = await client.config.credentials();
       try {
         return await next(args);
       } catch (error) {
@@ -36,7 +36,7 @@ export function renewRejectedCredentials(client: S3Client): void {
         renewal ??= client.config.credentials({ forceRefresh: true }).finally(() => (renewal = undefined));
         const current = await renewal;
         const fields = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
-        if (fields.every((field) => current[field] === used[field])) throw error;
+        if (fields.every((field) => current[field] === usedCredentials[field])) throw error;
         return next(args);
       }
     },

@@ -104,10 +104,10 @@ export function parseS3Address(text: string): S3Address {
 /**
  * Describes the bucket and prefix for messages.
  *
- * @param elsewhere the actual endpoint, if it does not come from the address
+ * @param endpointOverride the actual endpoint, if it does not come from the address
  */
-export function describeLocation({ url }: S3Address, elsewhere?: string): string {
-  return `${url.replace(/\?.*/, '')}${elsewhere === undefined ? '' : ` at ${elsewhere}`}`;
+export function describeLocation({ url }: S3Address, endpointOverride?: string): string {
+  return `${url.replace(/\?.*/, '')}${endpointOverride === undefined ? '' : ` at ${endpointOverride}`}`;
 }
 
 function percentDecode(text: string): string {

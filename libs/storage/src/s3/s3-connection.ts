@@ -81,8 +81,8 @@ export function connectS3(
     },
     clock,
     request: (operation, signal, bytes, work) =>
-      request(operation, signal, bytes, (either, allow) =>
-        retryAfterClockOrRegionCorrection(region, () => work(either, allow)),
+      request(operation, signal, bytes, (combinedSignal, allow) =>
+        retryAfterClockOrRegionCorrection(region, () => work(combinedSignal, allow)),
       ),
     close: () => client.destroy(),
   };
@@ -157,7 +157,7 @@ export function findCaFile({ caFile }: S3Address, profile: AwsProfile | undefine
 }
 
 function buildClientConfig(address: S3Address, profile: AwsProfile | undefined): S3ClientConfig {
-  const saysPathStyle = /[?&]path-style=/.test(address.url);
+  const hasPathStyleParameter = /[?&]path-style=/.test(address.url);
   return {
     logger: SILENT,
     // Disable the SDK's retries, because `withRetry` handles them.
@@ -165,7 +165,7 @@ function buildClientConfig(address: S3Address, profile: AwsProfile | undefined):
     // Every put has its own SHA-256. The SDK's additional default checksums would break some servers.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
-    forcePathStyle: address.pathStyle || (!saysPathStyle && profile?.isPathStyle === true),
+    forcePathStyle: address.pathStyle || (!hasPathStyleParameter && profile?.isPathStyle === true),
     ...(address.endpoint === undefined ? {} : { endpoint: address.endpoint }),
     ...(address.profile === undefined ? {} : { profile: address.profile }),
   };

@@ -34,13 +34,13 @@ const unsupported: ErrorDescription = {
   advice: 'Check which S3 features the server supports. docs/stores/s3.md lists the required ones.',
 };
 
-const full: ErrorDescription = {
+const noSpace: ErrorDescription = {
   code: 'storage.full',
   says: 'the server has no space left',
   advice: 'Free some space or raise the quota. To delete old backups, add --prune to your `forget` command.',
 };
 
-const overQuota: ErrorDescription = { ...full, says: 'the quota is used up' };
+const overQuota: ErrorDescription = { ...noSpace, says: 'the quota is used up' };
 
 const busy: ErrorDescription = {
   code: 'storage.busy',
@@ -99,9 +99,9 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
   InvalidRange: BAD_RANGE,
   QuotaExceeded: overQuota,
   XMinioAdminBucketQuotaExceeded: overQuota,
-  XMinioStorageFull: full,
+  XMinioStorageFull: noSpace,
   NotImplemented: unsupported,
-  InsufficientStorage: full,
+  InsufficientStorage: noSpace,
   ConditionalRequestConflict: busy,
   OperationAborted: busy,
   SlowDown: THROTTLED,
@@ -127,7 +127,7 @@ const byS3Status: Readonly<Record<number, ErrorDescription | undefined>> = {
   403: byCode['AccessDenied'],
   409: busy,
   501: unsupported,
-  507: full,
+  507: noSpace,
 };
 
 /**
@@ -142,11 +142,11 @@ export function translateS3Error(
   place = describeLocation(address),
 ): unknown {
   if (error instanceof StorageError || !isError(error)) return error;
-  const meaning = classifyError(error, address);
+  const description = classifyError(error, address);
   const context = { server: error.name, status: getHttpStatus(error) };
   // The SDK's message for a response that is not XML is addressed to programmers.
   const cause = error.message.includes('Deserialization error') ? undefined : error;
-  return meaning === undefined ? error : operationError(meaning, operation, place, context, cause);
+  return description === undefined ? error : operationError(description, operation, place, context, cause);
 }
 
 /** Returns undefined for a programming error. */
@@ -159,13 +159,13 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
   const status = getHttpStatus(error);
   if (status !== undefined && status >= 200 && status < 300) return unparsableResponse('an S3 server');
   if (error instanceof S3ServiceException || status !== undefined) {
-    const meaning =
+    const description =
       byCode[error.name] ??
       byCode[(error as { Code?: string }).Code ?? ''] ??
       byS3Status[status ?? 0] ??
       classifyStatus(status);
-    if (meaning === undefined) return unknownServerError(error.name);
-    return withKmsAdvice(withPermissions(meaning, error), address);
+    if (description === undefined) return unknownServerError(error.name);
+    return withKmsAdvice(withPermissions(description, error), address);
   }
   const connection = classifyConnectionError(
     error,
@@ -177,19 +177,19 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
   return isAnswered ? unparsableResponse('an S3 server') : undefined;
 }
 
-function withPermissions(meaning: ErrorDescription, error: Error): ErrorDescription {
+function withPermissions(description: ErrorDescription, error: Error): ErrorDescription {
   const permissions = findRequiredPermissions(error);
-  if (meaning !== byCode['AccessDenied'] || permissions === undefined) return meaning;
-  return { ...meaning, says: `${meaning.says}, and the request needs ${permissions}` };
+  if (description !== byCode['AccessDenied'] || permissions === undefined) return description;
+  return { ...description, says: `${description.says}, and the request needs ${permissions}` };
 }
 
 /** Adds the KMS permissions to the advice, because S3 reports a denied KMS key as a plain AccessDenied. */
-function withKmsAdvice(meaning: ErrorDescription, { encryption }: S3Address): ErrorDescription {
-  if (meaning.code !== 'storage.denied' || encryption?.algorithm.startsWith('aws:kms') !== true)
-    return meaning;
+function withKmsAdvice(description: ErrorDescription, { encryption }: S3Address): ErrorDescription {
+  if (description.code !== 'storage.denied' || encryption?.algorithm.startsWith('aws:kms') !== true)
+    return description;
   return {
-    ...meaning,
-    advice: `${meaning.advice} With sse=${encryption.algorithm} they also need kms:GenerateDataKey and kms:Decrypt on the key.`,
+    ...description,
+    advice: `${description.advice} With sse=${encryption.algorithm} they also need kms:GenerateDataKey and kms:Decrypt on the key.`,
   };
 }
 
@@ -243,13 +243,13 @@ function classifyRegionError(error: Error): ErrorDescription | undefined {
       advice: 'Add ?region=… to the address, or set AWS_REGION.',
     };
   }
-  const wrong = [
+  const wrongRegionCodes = [
     'PermanentRedirect',
     'AuthorizationHeaderMalformed',
     'IllegalLocationConstraintException',
     'TemporaryRedirect',
   ];
-  if (!wrong.includes(error.name) && getHttpStatus(error) !== 301) return undefined;
+  if (!wrongRegionCodes.includes(error.name) && getHttpStatus(error) !== 301) return undefined;
   const right = findCorrectRegion(error);
   return {
     code: 'storage.wrong-region',

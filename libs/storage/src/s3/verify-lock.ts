@@ -24,7 +24,7 @@ export async function verifyLockEnforcement(
   s3: S3Connection,
   signal: AbortSignal | undefined,
 ): Promise<LockReport> {
-  const reported = await s3.request(
+  const reportedSettings = await s3.request(
     'read the Object Lock configuration of the bucket',
     signal,
     0,
@@ -33,15 +33,21 @@ export async function verifyLockEnforcement(
       versioned: await isVersioned(s3, abortSignal),
     }),
   );
-  if (reported.enabled === false)
-    return lockReport(reported, { enforced: false, reason: 'the bucket was made without Object Lock' });
-  if (reported.byDefault?.mode === 'compliance') {
-    const { days } = reported.byDefault;
+  if (reportedSettings.enabled === false)
+    return lockReport(reportedSettings, {
+      enforced: false,
+      reason: 'the bucket was made without Object Lock',
+    });
+  if (reportedSettings.byDefault?.mode === 'compliance') {
+    const { days } = reportedSettings.byDefault;
     const reason = `the bucket locks in compliance mode by default, so a test object might have to stay for ${days} days`;
-    return lockReport(reported, { enforced: undefined, reason });
+    return lockReport(reportedSettings, { enforced: undefined, reason });
   }
   return s3.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(reported, await probeLockEnforcement(s3.clock, createLockProbe(s3, abortSignal), abortSignal)),
+    lockReport(
+      reportedSettings,
+      await probeLockEnforcement(s3.clock, createLockProbe(s3, abortSignal), abortSignal),
+    ),
   );
 }
 
@@ -97,17 +103,21 @@ export async function readLockConfiguration(
   abortSignal: AbortSignal,
 ): Promise<Pick<ReportedLockSettings, 'enabled' | 'byDefault'>> {
   try {
-    const { ObjectLockConfiguration: found } = await s3.client.send(
+    const { ObjectLockConfiguration: lockConfiguration } = await s3.client.send(
       new GetObjectLockConfigurationCommand({ Bucket: s3.address.bucket }),
       { abortSignal },
     );
-    const { Mode: mode, DefaultEventHold: hold, ...retention } = found?.Rule?.DefaultRetention ?? {};
+    const {
+      Mode: mode,
+      DefaultEventHold: hold,
+      ...retention
+    } = lockConfiguration?.Rule?.DefaultRetention ?? {};
     // For an event hold, the period is how long objects stay locked after the hold is released.
     const { Days: days, Years: years } = hold ?? retention;
-    const known = parseLockMode(mode);
+    const knownMode = parseLockMode(mode);
     return {
-      enabled: found?.ObjectLockEnabled === 'Enabled',
-      byDefault: known && { mode: known, days: days ?? (years ?? 0) * 365 },
+      enabled: lockConfiguration?.ObjectLockEnabled === 'Enabled',
+      byDefault: knownMode && { mode: knownMode, days: days ?? (years ?? 0) * 365 },
     };
   } catch (error) {
     if (getHttpStatus(error) === 403) return { enabled: undefined, byDefault: undefined };

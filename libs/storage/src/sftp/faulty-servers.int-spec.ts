@@ -33,8 +33,8 @@ describe('an unusual SFTP server', () => {
 
   it.each(['failure', 'denied'] as const)(
     'without extensions stores objects with a rename that never overwrites (%s)',
-    async (renameSays) => {
-      const at = await open({ renameSays }, true);
+    async (renameStatus) => {
+      const at = await open({ renameSays: renameStatus }, true);
       const bytes = Buffer.alloc(300_000, 'x');
       expect(await at.put('a/b', bytes)).toBe('created');
       expect(await at.put('a/b', Buffer.from('other'))).toBe('exists');

@@ -23,22 +23,24 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
   if (address.fingerprint !== undefined) return pinnedHostCheck(address, address.fingerprint);
   const home = homeFolder();
   const { knownHostsFiles = [], hostKeyAlias } = address.sshConfig ?? {};
-  const usual = [
+  const defaultFiles = [
     ...(home === undefined ? [] : [path.join(home, '.ssh', 'known_hosts')]),
     '/etc/ssh/ssh_known_hosts',
   ];
   const files =
-    address.knownHosts === undefined ? [...new Set([...knownHostsFiles, ...usual])] : [address.knownHosts];
-  const known: KnownKeys[] = [];
+    address.knownHosts === undefined
+      ? [...new Set([...knownHostsFiles, ...defaultFiles])]
+      : [address.knownHosts];
+  const knownKeyLists: KnownKeys[] = [];
   for (const file of files) {
     const text = await readKnownHosts(file, address.knownHosts !== undefined);
-    known.push(knownKeys(text, address.host, address.port));
+    knownKeyLists.push(knownKeys(text, address.host, address.port));
     // ssh lists an alias without the port.
-    if (hostKeyAlias !== undefined) known.push(knownKeys(text, hostKeyAlias, 22));
+    if (hostKeyAlias !== undefined) knownKeyLists.push(knownKeys(text, hostKeyAlias, 22));
   }
-  const trusted = known.flatMap((each) => each.trusted);
-  const revoked = known.flatMap((each) => each.revoked);
-  const algorithms = [...new Set(trusted.flatMap((key) => algorithmsForKeyType(readKeyType(key))))];
+  const trustedKeys = knownKeyLists.flatMap((each) => each.trusted);
+  const revoked = knownKeyLists.flatMap((each) => each.revoked);
+  const algorithms = [...new Set(trustedKeys.flatMap((key) => algorithmsForKeyType(readKeyType(key))))];
   return {
     algorithms: algorithms.length === 0 ? undefined : algorithms,
     refusal(key) {
@@ -48,8 +50,8 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
           `its key ${formatFingerprint(key)} is revoked`,
           "Do not connect. Contact the server's administrator.",
         );
-      if (trusted.some((each) => each.equals(key))) return undefined;
-      return trusted.length === 0
+      if (trustedKeys.some((each) => each.equals(key))) return undefined;
+      return trustedKeys.length === 0
         ? untrustedHostError(
             address,
             `its key ${formatFingerprint(key)} is not known`,
@@ -92,8 +94,10 @@ async function readKnownHosts(file: string, isGiven: boolean): Promise<string> {
   }
 }
 
-function untrustedHostError({ host, port }: SftpAddress, why: string, advice: string): StorageError {
-  return new StorageError('storage.host-key', `The host ${host}:${port} is not trusted: ${why}.`, { advice });
+function untrustedHostError({ host, port }: SftpAddress, reason: string, advice: string): StorageError {
+  return new StorageError('storage.host-key', `The host ${host}:${port} is not trusted: ${reason}.`, {
+    advice,
+  });
 }
 
 /** The keys that a known_hosts file lists for one host (sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT"). */
@@ -104,17 +108,17 @@ interface KnownKeys {
 
 /** Like ssh, this prefers keys listed with the port and falls back to keys listed without one. */
 export function knownKeys(text: string, host: string, port: number): KnownKeys {
-  const plain = findKeys(text, host.toLowerCase());
-  if (port === 22) return plain;
+  const keysWithoutPort = findKeys(text, host.toLowerCase());
+  if (port === 22) return keysWithoutPort;
   const { trusted, revoked } = findKeys(text, `[${host.toLowerCase()}]:${port}`);
   return {
-    trusted: trusted.length > 0 ? trusted : plain.trusted,
-    revoked: [...revoked, ...plain.revoked],
+    trusted: trusted.length > 0 ? trusted : keysWithoutPort.trusted,
+    revoked: [...revoked, ...keysWithoutPort.revoked],
   };
 }
 
 function findKeys(text: string, name: string): KnownKeys {
-  const trusted: Buffer[] = [];
+  const trustedKeys: Buffer[] = [];
   const revoked: Buffer[] = [];
   for (const line of text.split('\n')) {
     const words = line.trim().split(/\s+/);
@@ -124,10 +128,10 @@ function findKeys(text: string, name: string): KnownKeys {
     if (hosts === undefined || type === undefined || key === undefined || !matchesHostPattern(hosts, name))
       continue;
     // Host certificates are not supported, so `@cert-authority` lines are ignored.
-    if (marker === undefined) trusted.push(Buffer.from(key, 'base64'));
+    if (marker === undefined) trustedKeys.push(Buffer.from(key, 'base64'));
     else if (marker === '@revoked') revoked.push(Buffer.from(key, 'base64'));
   }
-  return { trusted, revoked };
+  return { trusted: trustedKeys, revoked };
 }
 
 function matchesHostPattern(hosts: string, name: string): boolean {
@@ -139,14 +143,14 @@ function matchesHostPattern(hosts: string, name: string): boolean {
         .digest('base64') === digest
     );
   }
-  let found = false;
+  let isFound = false;
   for (const each of hosts.toLowerCase().split(',')) {
     const negated = each.startsWith('!');
     if (!globToRegExp(negated ? each.slice(1) : each).test(name)) continue;
     if (negated) return false;
-    found = true;
+    isFound = true;
   }
-  return found;
+  return isFound;
 }
 
 function globToRegExp(pattern: string): RegExp {

@@ -51,12 +51,14 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
   const trusting = () => ({ 'known-hosts': server.knownHostsFile });
   const signing = () => ({ identity: server.identityFile });
 
-  async function expectRefusal(url: string, code: string, says: string | RegExp): Promise<void> {
+  async function expectRefusal(url: string, code: string, expectedMessage: string | RegExp): Promise<void> {
     const refused = openStorage(url).then((storage) => {
       opened.push(storage);
     });
     const message: unknown =
-      typeof says === 'string' ? expect.stringContaining(says) : expect.stringMatching(says);
+      typeof expectedMessage === 'string'
+        ? expect.stringContaining(expectedMessage)
+        : expect.stringMatching(expectedMessage);
     await expect(refused).rejects.toMatchObject({ code, message });
   }
 
@@ -156,12 +158,15 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     it.each([
       ['ProxyJump bastion', 'sets ProxyJump or ProxyCommand'],
       ['NoSuchOption yes', 'Bad configuration option'],
-    ])('still connects despite "%s", and names it when the connection fails', async (line, says) => {
-      writeConfig(`${line}\n`);
-      await open(server.url('place'));
-      const closed = address({ ...trusting(), ...signing() }, { port: (await freePorts(1))[0]! });
-      await expectRefusal(closed, 'storage.unreachable', says);
-    });
+    ])(
+      'still connects despite "%s", and names it when the connection fails',
+      async (line, expectedMessage) => {
+        writeConfig(`${line}\n`);
+        await open(server.url('place'));
+        const closed = address({ ...trusting(), ...signing() }, { port: (await freePorts(1))[0]! });
+        await expectRefusal(closed, 'storage.unreachable', expectedMessage);
+      },
+    );
 
     it('says that the file needs ssh when ssh is not installed', async () => {
       writeConfig(`IdentityFile ${server.identityFile}\n`);
@@ -204,8 +209,8 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
   it('reports an unreachable server, an unknown user, a missing folder, a file and missing permissions', async () => {
     const given = { ...trusting(), ...signing() };
     const [unused] = await freePorts(1);
-    const nobody = address({ ...signing(), fingerprint: server.fingerprint }, { port: unused! });
-    await expectRefusal(nobody, 'storage.unreachable', 'it refuses connections');
+    const unreachableAddress = address({ ...signing(), fingerprint: server.fingerprint }, { port: unused! });
+    await expectRefusal(unreachableAddress, 'storage.unreachable', 'it refuses connections');
     await expectRefusal(
       address(given, { user: 'somebody-else' }),
       'storage.bad-credentials',

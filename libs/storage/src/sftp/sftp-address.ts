@@ -43,12 +43,12 @@ export function parseSftpAddress(text: string, userName: string): SftpAddress {
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   if (host === '') throw bad('it names no host');
   if (hasDotSegment(text)) throw bad('its path has . or .. in it');
-  const given = readParameters(url, PARAMETERS, bad, 'identity');
+  const parameters = readParameters(url, PARAMETERS, bad, 'identity');
   const user = decodeURIComponent(url.username) || userName;
   if (user === '') throw bad('it names no user, and the local user has no name');
   const port = url.port === '' ? 22 : Number(url.port);
   const path = parsePath(url);
-  const fingerprint = given.get('fingerprint')?.[0];
+  const fingerprint = parameters.get('fingerprint')?.[0];
   if (fingerprint !== undefined && !/^SHA256:[A-Za-z0-9+/]{43}=?$/.test(fingerprint)) {
     throw bad(
       'its fingerprint must look like SHA256:…',
@@ -60,10 +60,10 @@ export function parseSftpAddress(text: string, userName: string): SftpAddress {
     host,
     port,
     path,
-    identityFiles: given.get('identity') ?? [],
-    passphraseFile: given.get('passphrase-file')?.[0],
-    passwordFile: given.get('password-file')?.[0],
-    knownHosts: given.get('known-hosts')?.[0],
+    identityFiles: parameters.get('identity') ?? [],
+    passphraseFile: parameters.get('passphrase-file')?.[0],
+    passwordFile: parameters.get('password-file')?.[0],
+    knownHosts: parameters.get('known-hosts')?.[0],
     fingerprint: fingerprint?.replace(/=$/, ''),
     url: formatUrl({ user, host, port, path }),
   };

@@ -77,7 +77,7 @@ export async function connectSftp(
   // Create the socket here so that it can always be destroyed. The library does not destroy a socket that it
   // has ended.
   const socket = new Socket();
-  const waiting = new Set<(error: Error) => void>();
+  const pendingRejections = new Set<(error: Error) => void>();
   let open = true;
   let silence: NodeJS.Timeout | undefined;
 
@@ -85,13 +85,15 @@ export async function connectSftp(
     open = false;
     clearTimeout(silence);
     socket.destroy();
-    for (const fail of [...waiting]) fail(systemError(code, 'sftp'));
+    for (const fail of [...pendingRejections]) fail(systemError(code, 'sftp'));
   };
   /** Restarts the silence timer, on the first pending request and after each response. */
   const restartSilenceTimer = (): void => {
     clearTimeout(silence);
     silence =
-      waiting.size === 0 ? undefined : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
+      pendingRejections.size === 0
+        ? undefined
+        : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
   };
 
   const sftp = await openChannel(client, socket, address, limits, markConnectionLost);
@@ -103,14 +105,14 @@ export async function connectSftp(
     if (!open) return Promise.reject(systemError('ECONNRESET', call));
     return new Promise<T>((resolve, reject) => {
       const fail = (error: Error): void => {
-        waiting.delete(fail);
+        pendingRejections.delete(fail);
         reject(error);
       };
-      waiting.add(fail);
-      if (waiting.size === 1) restartSilenceTimer();
+      pendingRejections.add(fail);
+      if (pendingRejections.size === 1) restartSilenceTimer();
       try {
         work(sftp, (error, result) => {
-          waiting.delete(fail);
+          pendingRejections.delete(fail);
           if (open) restartSilenceTimer();
           if (error) reject(error);
           else resolve(result as T);
@@ -127,7 +129,7 @@ export async function connectSftp(
       return open;
     },
     get busy() {
-      return waiting.size;
+      return pendingRejections.size;
     },
     request,
     run: (call, operation) =>
@@ -164,14 +166,14 @@ async function openChannel(
   const authHandler = await listAuthMethods(address);
   let refusal: StorageError | undefined;
   let agent: Error | undefined;
-  let late: NodeJS.Timeout | undefined;
+  let connectTimer: NodeJS.Timeout | undefined;
   return new Promise<SFTPWrapper>((resolve, reject) => {
     const fail = (failure: ConnectFailure): void => {
       lose('ECONNRESET');
       reject(refusal ?? toConnectError(failure, address, agent));
     };
     // The library's own timeout ends after authentication, but SFTP may still never start.
-    late = setTimeout(() => fail(systemError('ETIMEDOUT', 'connect')), limits.connectMs);
+    connectTimer = setTimeout(() => fail(systemError('ETIMEDOUT', 'connect')), limits.connectMs);
     socket.connect({ host: address.host, port: address.port });
     const connecting = client.connect({
       sock: socket,
@@ -217,7 +219,7 @@ async function openChannel(
       socket.destroy();
       throw error;
     })
-    .finally(() => clearTimeout(late));
+    .finally(() => clearTimeout(connectTimer));
 }
 
 /** The error that ssh2 emits for a failed connection attempt. */
@@ -276,8 +278,8 @@ function noSftpError({ host, port }: SftpAddress, cause: Error): StorageError {
   // A signal means that the subsystem was killed, as in a shutdown. A missing subsystem is refused or exits
   // by itself.
   const isCutOff = /received (signal|unexpected)/i.test(cause.message);
-  const says = isCutOff ? 'closed the SFTP session before it started' : 'offers no SFTP';
-  return new StorageError('storage.unreachable', `The server ${host}:${port} ${says}.`, {
+  const problem = isCutOff ? 'closed the SFTP session before it started' : 'offers no SFTP';
+  return new StorageError('storage.unreachable', `The server ${host}:${port} ${problem}.`, {
     advice: isCutOff
       ? "Check the server's log."
       : 'Its sshd needs a line such as: Subsystem sftp internal-sftp',

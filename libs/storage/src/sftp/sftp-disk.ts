@@ -37,21 +37,22 @@ export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAUL
   /**
    * Finds the likely cause of a generic failure.
    *
-   * @param taken the path whose existence would explain the failure
+   * @param targetPath the path whose existence would explain the failure
    */
   async function diagnoseFailure(
     connection: SftpConnection,
     error: unknown,
     call: string,
-    taken: string,
+    targetPath: string,
   ): Promise<unknown> {
     const code = statusToSystemCode(error) ?? systemCode(error);
     // "Permission denied" may also mean that the name is taken, because some servers have a separate
     // overwrite permission.
     if (code !== undefined && code !== 'EACCES') return toSystemError(error, call);
-    if ((await lstatIfExists(connection, taken)) !== undefined) return systemError('EEXIST', call, error);
+    if ((await lstatIfExists(connection, targetPath)) !== undefined)
+      return systemError('EEXIST', call, error);
     if (code !== undefined) return toSystemError(error, call);
-    return (await diagnoseWriteFailure(connection, taken, call, error)) ?? toSystemError(error, call);
+    return (await diagnoseWriteFailure(connection, targetPath, call, error)) ?? toSystemError(error, call);
   }
 
   async function linkByRename(connection: SftpConnection, existing: string, path: string): Promise<void> {
@@ -128,9 +129,10 @@ export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAUL
           await connection.request('link', (sftp, done) => sftp.ext_openssh_hardlink(existing, path, done));
         } catch (error) {
           if (isUnsupported(error)) return linkByRename(connection, existing, path);
-          const why = await diagnoseFailure(connection, error, 'link', path);
-          const isWithoutLinks = systemCode(why) === 'EACCES' && !(await supportsLinks(connection, existing));
-          throw isWithoutLinks ? systemError('EPERM', 'link', error) : why;
+          const diagnosis = await diagnoseFailure(connection, error, 'link', path);
+          const isWithoutLinks =
+            systemCode(diagnosis) === 'EACCES' && !(await supportsLinks(connection, existing));
+          throw isWithoutLinks ? systemError('EPERM', 'link', error) : diagnosis;
         }
       }),
 
@@ -185,30 +187,31 @@ async function readFolder(
 ): Promise<{ name: string; stats: Stats }[]> {
   const handle = await sendRequest<Buffer>(connection, 'opendir', (sftp, done) => sftp.opendir(path, done));
   const requestNextEntries = (): Promise<FileEntryWithStats[]> => {
-    const asking = nextEntries(connection, handle);
+    const pendingEntries = nextEntries(connection, handle);
     // Avoid an unhandled rejection if this read-ahead is never awaited.
-    asking.catch(() => undefined);
-    return asking;
+    pendingEntries.catch(() => undefined);
+    return pendingEntries;
   };
-  const found: { name: string; stats: Stats }[] = [];
+  const folderEntries: { name: string; stats: Stats }[] = [];
   try {
     // Request the next batch while the current one is processed.
     let [entriesNow, entriesNext] = [requestNextEntries(), requestNextEntries()];
-    for (let seen = 0; ;) {
+    for (let seenCount = 0; ;) {
       const entries = await entriesNow;
       [entriesNow, entriesNext] = [entriesNext, requestNextEntries()];
-      if (entries.length === 0) return found;
-      seen += entries.length;
-      if (seen > maxNames) throw tooManyNamesError(path, maxNames);
+      if (entries.length === 0) return folderEntries;
+      seenCount += entries.length;
+      if (seenCount > maxNames) throw tooManyNamesError(path, maxNames);
       for (const { filename, attrs } of entries) {
         if (filename === '.' || filename === '..' || filename.includes('/')) continue;
         // Some servers omit the file type in listings.
-        const known =
+        const entryStats =
           (attrs.mode as number | undefined) === undefined
             ? await lstatIfExists(connection, `${path}/${filename}`)
             : attrs;
-        if (known?.isFile()) found.push({ name: filename, stats: toStats(known, NaN) });
-        else if (known?.isDirectory()) found.push({ name: `${filename}/`, stats: toStats(known, NaN) });
+        if (entryStats?.isFile()) folderEntries.push({ name: filename, stats: toStats(entryStats, NaN) });
+        else if (entryStats?.isDirectory())
+          folderEntries.push({ name: `${filename}/`, stats: toStats(entryStats, NaN) });
       }
     }
   } finally {
@@ -237,24 +240,24 @@ function tooManyNamesError(path: string, maxNames: number): StorageError {
  * Tests with two temporary files whether rename replaces an existing target, which differs between servers.
  */
 async function renameOverwrites(connection: SftpConnection, temporaryFolder: string): Promise<boolean> {
-  const made: string[] = [];
+  const createdPaths: string[] = [];
   try {
-    while (made.length < 2) {
+    while (createdPaths.length < 2) {
       const path = newTemporaryPath({ temporaryFolder });
       const handle = await connection.request<Buffer>('open', (sftp, done) =>
         sftp.open(path, 'wx', { mode: 0o600 }, done as never),
       );
       await connection.request('close', (sftp, done) => sftp.close(handle, done));
-      made.push(path);
+      createdPaths.push(path);
     }
-    await connection.run('rename', (client) => client.rename(made[0]!, made[1]!));
+    await connection.run('rename', (client) => client.rename(createdPaths[0]!, createdPaths[1]!));
     return true;
   } catch (error) {
     // Only an error status from the server counts as a refusal. A lost connection proves nothing.
-    if (made.length === 2 && isStatus(error)) return false;
+    if (createdPaths.length === 2 && isStatus(error)) return false;
     throw toSystemError(error, 'rename');
   } finally {
-    for (const path of made)
+    for (const path of createdPaths)
       await connection.run('unlink', (client) => client.delete(path)).catch(() => undefined);
   }
 }

@@ -27,27 +27,27 @@ const READ_PIECE = 64 * 1024;
 const WRITE_PIECE = 32 * 1024;
 
 /** The number of pipelined requests per file. Without pipelining, each piece would cost a round trip. */
-const AHEAD = 32;
+const MAX_PENDING_WRITES = 32;
 
 /**
  * Wraps an open SFTP handle as a `DiskFile`. Its requests use the connection that opened it.
  *
- * @param known the metadata of a file opened for reading; it stays valid because objects never change
+ * @param knownStats the metadata of a file opened for reading; it stays valid because objects never change
  * @param diagnoseWriteFailure explains a failed write; absent for a file opened for reading
  */
 export function sftpFile(
   connection: SftpConnection,
   handle: Buffer,
-  known: Stats | undefined,
+  knownStats: Stats | undefined,
   diagnoseWriteFailure?: (error: unknown) => Promise<NodeJS.ErrnoException | undefined>,
 ): DiskFile {
   let position = 0;
   let closed = false;
   /** True if a failure to close cannot lose data, because the file is only read or is fully flushed. */
-  let isSettled = known !== undefined;
+  let isSettled = knownStats !== undefined;
   let changingMode: Promise<unknown> | undefined;
   /** Resolves when all writes sent so far are acknowledged. */
-  let writing: Promise<unknown> = Promise.resolve();
+  let pendingWrite: Promise<unknown> = Promise.resolve();
 
   /** Resolves when all pieces are sent. The returned `arrived` resolves when they are acknowledged. */
   async function sendPieces(
@@ -57,7 +57,7 @@ export function sftpFile(
     const pending: Promise<unknown>[] = [];
     for (let offset = 0; offset < bytes.length; offset += WRITE_PIECE) {
       // Wait for the oldest pending piece, because responses arrive in the order of the requests.
-      if (pending.length >= AHEAD) await pending[pending.length - AHEAD];
+      if (pending.length >= MAX_PENDING_WRITES) await pending[pending.length - MAX_PENDING_WRITES];
       const piece = each(offset, Math.min(WRITE_PIECE, bytes.length - offset));
       piece.catch(() => undefined);
       pending.push(piece);
@@ -74,17 +74,17 @@ export function sftpFile(
           : Buffer.concat(parts);
       const start = position;
       try {
-        await writing;
+        await pendingWrite;
         const { arrived } = await sendPieces(bytes, (offset, size) =>
           connection.request('write', (sftp, done) =>
             sftp.write(handle, bytes, offset, size, start + offset, done),
           ),
         );
-        writing = arrived;
+        pendingWrite = arrived;
       } catch (error) {
         throw await toWriteError(error);
       }
-      writing.catch(() => undefined);
+      pendingWrite.catch(() => undefined);
       position += bytes.length;
       return { bytesWritten: bytes.length, buffers: parts };
     },
@@ -106,15 +106,20 @@ export function sftpFile(
           { length: Math.ceil(length / READ_PIECE) },
           (_, piece) => piece * READ_PIECE,
         );
-        await forEachConcurrently(starts, { atOnce: AHEAD }, async (at) => {
+        await forEachConcurrently(starts, { atOnce: MAX_PENDING_WRITES }, async (at) => {
           const size = Math.min(READ_PIECE, length - at);
-          for (let done = 0; done < size;) {
-            const count = await readOnce(buffer, offset + at + done, size - done, from + at + done);
+          for (let bytesDone = 0; bytesDone < size;) {
+            const count = await readOnce(
+              buffer,
+              offset + at + bytesDone,
+              size - bytesDone,
+              from + at + bytesDone,
+            );
             if (count === 0) {
-              end = Math.min(end, at + done);
+              end = Math.min(end, at + bytesDone);
               return;
             }
-            done += count;
+            bytesDone += count;
           }
         });
       } catch (error) {
@@ -141,8 +146,12 @@ export function sftpFile(
      */
     async sync() {
       const flushing = connection.request('fsync', (sftp, done) => sftp.ext_openssh_fsync(handle, done));
-      const [written, flushed, changed] = await Promise.allSettled([writing, flushing, changingMode]);
-      if (written.status === 'rejected') throw await toWriteError(written.reason);
+      const [writeOutcome, flushed, changed] = await Promise.allSettled([
+        pendingWrite,
+        flushing,
+        changingMode,
+      ]);
+      if (writeOutcome.status === 'rejected') throw await toWriteError(writeOutcome.reason);
       if (
         flushed.status === 'rejected' &&
         !isSyncUnavailable(flushed.reason, diagnoseWriteFailure === undefined)
@@ -153,7 +162,7 @@ export function sftpFile(
     },
 
     async stat() {
-      if (known !== undefined) return known;
+      if (knownStats !== undefined) return knownStats;
       return toStats(
         await sendRequest<SftpStats>(connection, 'fstat', (sftp, done) => sftp.fstat(handle, done)),
         NaN,

@@ -53,9 +53,9 @@ export async function readSshConfig(
     output = (await promisify(execFile)('ssh', [...args, '--', host], { timeout: TIMEOUT_MS })).stdout;
   } catch (error) {
     const { code, stderr = '' } = error as { code?: unknown; stderr?: string };
-    const why =
+    const reason =
       code === 'ENOENT' ? 'ssh is not installed' : `ssh -G failed: ${stderr.trim().split(/\r?\n/, 1)[0]!}`;
-    return { caveat: `${file} was not applied, because ${why}.` };
+    return { caveat: `${file} was not applied, because ${reason}.` };
   }
 
   const settingValues = (name: string): string[] =>

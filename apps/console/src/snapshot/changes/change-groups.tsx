@@ -81,7 +81,7 @@ function ChangedObjectList({
   onSelect,
   ...rest
 }: SelectionProps & { readonly changes: readonly Change[] }) {
-  const [shown, setShown] = useState(PAGE_SIZE);
+  const [shownCount, setShown] = useState(PAGE_SIZE);
   const toggle = (keys: readonly string[], isOn: boolean): void => {
     const next = new Set(selected);
     for (const key of keys) {
@@ -103,7 +103,7 @@ function ChangedObjectList({
           onChange={(event) => toggle(keys, event.currentTarget.checked)}
         />
       )}
-      {changes.slice(0, shown).map((change) => (
+      {changes.slice(0, shownCount).map((change) => (
         <ObjectChange
           key={change.key.text}
           change={change}
@@ -112,10 +112,10 @@ function ChangedObjectList({
           {...rest}
         />
       ))}
-      {changes.length > shown && (
+      {changes.length > shownCount && (
         <Group>
-          <Button size="xs" variant="default" onClick={() => setShown(shown + 10 * PAGE_SIZE)}>
-            Show {formatCount(changes.length - shown)} more
+          <Button size="xs" variant="default" onClick={() => setShown(shownCount + 10 * PAGE_SIZE)}>
+            Show {formatCount(changes.length - shownCount)} more
           </Button>
         </Group>
       )}
@@ -180,8 +180,8 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
     <Stack gap="xs" my="xs">
       {change.lookAfter !== undefined && <Text size="sm">{change.lookAfter}</Text>}
       <QueryResult query={diff}>
-        {(found) => (
-          <TextDiff before={formatOptionalValue(found?.before)} after={formatOptionalValue(found?.after)} />
+        {(values) => (
+          <TextDiff before={formatOptionalValue(values?.before)} after={formatOptionalValue(values?.after)} />
         )}
       </QueryResult>
       <Group gap="sm">

@@ -43,10 +43,10 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
     queryFn: () => findPreviousSnapshot(to.data!),
     enabled: isDefault && to.data !== undefined,
   });
-  const chosen = isDefault
+  const chosenPoint = isDefault
     ? undefined
     : parsePointChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
-  const fromChoice = chosen ?? previous.data;
+  const fromChoice = chosenPoint ?? previous.data;
   const from = useQuery({
     ...restorePointQuery(cluster, store, fromChoice ?? choice),
     enabled: fromChoice !== undefined,
@@ -60,7 +60,7 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
   const noise = get('noise') === 'true';
   // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
   if (isBackwards && choice.time !== 'now')
-    return <Redirect replace to={comparePath(where, chosen, NEWEST_WRITE)} />;
+    return <Redirect replace to={comparePath(where, chosenPoint, NEWEST_WRITE)} />;
   return (
     <Stack gap="md">
       <Group gap="lg" align="start">
@@ -76,7 +76,7 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
           label="To"
           {...where}
           value={choice}
-          onChange={(next) => navigate(comparePath(where, chosen, next))}
+          onChange={(next) => navigate(comparePath(where, chosenPoint, next))}
         />
         <Switch
           label="Include events, leases and heartbeats"
@@ -86,15 +86,15 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
         />
       </Group>
       <QueryResult query={to}>
-        {(later) =>
+        {(laterPoint) =>
           fromChoice === undefined ? (
             <QueryResult query={previous}>{() => null}</QueryResult>
           ) : (
             <QueryResult query={from}>
-              {(earlier) => (
+              {(earlierPoint) => (
                 <>
                   <Text size="sm" component="div">
-                    Changes since <PointSummary point={earlier} />
+                    Changes since <PointSummary point={earlierPoint} />
                   </Text>
                   {isBackwards ? (
                     <Empty title="No changes are stored after the “From” time">
@@ -102,8 +102,8 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
                     </Empty>
                   ) : (
                     <Changes
-                      key={JSON.stringify([earlier, later, noise])}
-                      comparison={{ from: earlier, to: later, noise }}
+                      key={JSON.stringify([earlierPoint, laterPoint, noise])}
+                      comparison={{ from: earlierPoint, to: laterPoint, noise }}
                     />
                   )}
                 </>
@@ -117,9 +117,9 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
 }
 
 /** Revisions order the points of one timeline. A rollback reuses revisions, so the times must agree too. */
-function isLater(one: ResolvedPoint, other: ResolvedPoint): boolean {
-  if (one.id === other.id) return one.revision > other.revision;
-  return one.revision !== other.revision && Date.parse(one.time) > Date.parse(other.time);
+function isLater(first: ResolvedPoint, second: ResolvedPoint): boolean {
+  if (first.id === second.id) return first.revision > second.revision;
+  return first.revision !== second.revision && Date.parse(first.time) > Date.parse(second.time);
 }
 
 /** Falls back to the oldest revision that the snapshot itself holds, if there is no earlier snapshot. */
@@ -135,10 +135,10 @@ async function findPreviousSnapshot({
   const { items } = await bodyOf(
     api.GET('/v1/snapshots', { params: { query: { cluster, store, until: time, limit: 2 } } }),
   );
-  const earlier = items.find((each) => each.id !== id);
-  return earlier === undefined
+  const earlierSnapshot = items.find((each) => each.id !== id);
+  return earlierSnapshot === undefined
     ? { snapshot: id, revision: Math.max(1, record.compactRevision) }
-    : { snapshot: earlier.id };
+    : { snapshot: earlierSnapshot.id };
 }
 
 function Changes({ comparison }: { readonly comparison: Comparison }) {
@@ -166,8 +166,8 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
   );
   return (
     <QueryResult query={changes}>
-      {(all) =>
-        all.length === 0 ? (
+      {(allChanges) =>
+        allChanges.length === 0 ? (
           <Empty title="No changes">Choose an earlier start, or include events, leases and heartbeats.</Empty>
         ) : (
           <Stack gap="sm" pb="4rem">

@@ -48,6 +48,6 @@ export function pointOfVersion(point: RestorePoint, version: KeyVersion | undefi
 
 /** The time is an upper bound: without a change log, it is the time of the first snapshot that has the version. */
 export function formatVersion({ time, deleted, back, revision }: KeyVersion): string {
-  const what = deleted === true ? 'Deleted' : `Revision ${revision}${back === true ? ' (restored)' : ''}`;
-  return `${what}, at or before ${formatTime(time)}`;
+  const label = deleted === true ? 'Deleted' : `Revision ${revision}${back === true ? ' (restored)' : ''}`;
+  return `${label}, at or before ${formatTime(time)}`;
 }

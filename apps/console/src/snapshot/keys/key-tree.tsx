@@ -144,8 +144,8 @@ function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isCovered, onTogg
 
 function findTreeNode(nodes: readonly TreeNodeData[], value: string): TreeNodeData | undefined {
   for (const node of nodes) {
-    const found = node.value === value ? node : findTreeNode(node.children ?? [], value);
-    if (found !== undefined) return found;
+    const match = node.value === value ? node : findTreeNode(node.children ?? [], value);
+    if (match !== undefined) return match;
   }
   return undefined;
 }

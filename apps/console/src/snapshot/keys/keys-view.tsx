@@ -51,8 +51,8 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           shown={key}
           selected={selected}
           onSelect={setSelected}
-          onOpen={(found) =>
-            set({ key: found.text, base64: found.base64 ? 'true' : null }, { replace: false })
+          onOpen={(selectedKey) =>
+            set({ key: selectedKey.text, base64: selectedKey.base64 ? 'true' : null }, { replace: false })
           }
         />
       </div>

@@ -101,25 +101,29 @@ function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectVie
       </Group>
       {history.error !== null && <ErrorAlert error={history.error} onRetry={history.refetch} />}
       <QueryResult query={value}>
-        {(found) => (
+        {(keyValue) => (
           <>
-            {found.masked && <MaskedNotice point={point} onReveal={() => setRevealed(true)} />}
-            {found.remark !== undefined && <Text size="sm">{found.remark}</Text>}
-            {found.unknownFields !== undefined && (
+            {keyValue.masked && <MaskedNotice point={point} onReveal={() => setRevealed(true)} />}
+            {keyValue.remark !== undefined && <Text size="sm">{keyValue.remark}</Text>}
+            {keyValue.unknownFields !== undefined && (
               <Text size="sm">
-                These fields could not be decoded and are omitted: {found.unknownFields.join(', ')}
+                These fields could not be decoded and are omitted: {keyValue.unknownFields.join(', ')}
               </Text>
             )}
             {isDiff ? (
               <QueryResult query={previousValue}>
-                {(old) => <TextDiff before={formatValue(old)} after={formatValue(found)} />}
+                {(oldValue) => <TextDiff before={formatValue(oldValue)} after={formatValue(keyValue)} />}
               </QueryResult>
             ) : (
-              <TextViewer text={formatValue(found)} name={formatKey(key)} bytes={decodeBinaryValue(found)} />
+              <TextViewer
+                text={formatValue(keyValue)}
+                name={formatKey(key)}
+                bytes={decodeBinaryValue(keyValue)}
+              />
             )}
             <Text size="xs" c="dimmed">
-              Revision {formatCount(found.revision)}, version {formatCount(found.version)},{' '}
-              {formatBytes(found.size)}. Reading this value was recorded in the audit log.
+              Revision {formatCount(keyValue.revision)}, version {formatCount(keyValue.version)},{' '}
+              {formatBytes(keyValue.size)}. Reading this value was recorded in the audit log.
             </Text>
           </>
         )}

@@ -20,9 +20,12 @@ export interface TreeLine {
   readonly share: number;
 }
 
-/** @param loaded the loaded folders, by their prefix */
-export function buildTreeNodes(loaded: Readonly<Record<string, Loaded>>, prefix: string): TreeNodeData[] {
-  const { items, next } = loaded[prefix]!;
+/** @param loadedFolders the loaded folders, by their prefix */
+export function buildTreeNodes(
+  loadedFolders: Readonly<Record<string, Loaded>>,
+  prefix: string,
+): TreeNodeData[] {
+  const { items, next } = loadedFolders[prefix]!;
   const largest = Math.max(1, ...items.map(({ size }) => size));
   const nodes = items.map((level): TreeNodeData => {
     const isKey = 'version' in level;
@@ -41,10 +44,16 @@ export function buildTreeNodes(loaded: Readonly<Record<string, Loaded>>, prefix:
       label: formatKey(isInside ? { text: text.slice(prefix.length), base64 } : key),
       nodeProps: line,
       ...(!isKey && { hasChildren: !base64 }),
-      ...(!isKey && isInside && text in loaded && { children: buildTreeNodes(loaded, text) }),
+      ...(!isKey && isInside && text in loadedFolders && { children: buildTreeNodes(loadedFolders, text) }),
     };
   });
   if (next === undefined) return nodes;
-  const more: TreeLine = { key: { text: prefix, base64: false }, is: 'more', keys: 0, size: 0, share: 0 };
-  return [...nodes, { value: `\0more ${prefix}`, label: 'Show more', nodeProps: more }];
+  const loadMoreLine: TreeLine = {
+    key: { text: prefix, base64: false },
+    is: 'more',
+    keys: 0,
+    size: 0,
+    share: 0,
+  };
+  return [...nodes, { value: `\0more ${prefix}`, label: 'Show more', nodeProps: loadMoreLine }];
 }

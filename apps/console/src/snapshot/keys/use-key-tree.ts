@@ -16,7 +16,7 @@ const PAGE_SIZE = 200;
 
 /** Loads the key tree lazily, one folder and one page at a time. */
 export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
-  const load = (below: string, cursor?: string): Promise<Loaded> =>
+  const load = (folderPrefix: string, cursor?: string): Promise<Loaded> =>
     bodyOf(
       api.GET('/v1/snapshots/{snapshot}/levels', {
         params: {
@@ -27,7 +27,7 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
             revision: point.atRevision,
             limit: PAGE_SIZE,
             cursor,
-            ...(below !== '' && { prefix: below }),
+            ...(folderPrefix !== '' && { prefix: folderPrefix }),
             ...(search !== '' && { contains: search, recursive: true }),
           },
         },
@@ -39,23 +39,23 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
     // The contents of a restore point never change.
     staleTime: Infinity,
   });
-  const [opened, setOpened] = useState<Readonly<Record<string, Loaded>>>({});
+  const [openFolders, setOpened] = useState<Readonly<Record<string, Loaded>>>({});
   const first = root.data;
   const data = useMemo(
-    () => (first === undefined ? [] : buildTreeNodes({ [prefix]: first, ...opened }, prefix)),
-    [first, opened, prefix],
+    () => (first === undefined ? [] : buildTreeNodes({ [prefix]: first, ...openFolders }, prefix)),
+    [first, openFolders, prefix],
   );
   return {
     root,
     data,
-    open: async (below: string): Promise<void> => {
-      const loaded = await load(below);
-      setOpened((before) => ({ ...before, [below]: loaded }));
+    open: async (folderPrefix: string): Promise<void> => {
+      const loadedPage = await load(folderPrefix);
+      setOpened((before) => ({ ...before, [folderPrefix]: loadedPage }));
     },
-    loadMore: async (below: string): Promise<void> => {
-      const known = opened[below] ?? first!;
-      const { items, next } = await load(below, known.next);
-      setOpened((before) => ({ ...before, [below]: { items: [...known.items, ...items], next } }));
+    loadMore: async (folderPrefix: string): Promise<void> => {
+      const knownPage = openFolders[folderPrefix] ?? first!;
+      const { items, next } = await load(folderPrefix, knownPage.next);
+      setOpened((before) => ({ ...before, [folderPrefix]: { items: [...knownPage.items, ...items], next } }));
     },
   };
 }

@@ -48,16 +48,16 @@ export async function findEtcdClients(
 export async function readListedClients(
   kube: KubeRequests,
   namespace: string,
-  listed: NonNullable<RestoreSpec['into']['clients']>,
+  listedClients: NonNullable<RestoreSpec['into']['clients']>,
 ): Promise<Scalable[]> {
-  const found = await findWorkloads(
+  const workloads = await findWorkloads(
     kube,
-    listed.map((each) => ({ ...each, namespace })),
+    listedClients.map((each) => ({ ...each, namespace })),
   );
-  const missing = listed.find(
-    ({ kind, name }) => !found.some((each) => each.kind === kind && each.name === name),
+  const missing = listedClients.find(
+    ({ kind, name }) => !workloads.some((each) => each.kind === kind && each.name === name),
   );
-  if (missing === undefined) return found;
+  if (missing === undefined) return workloads;
   throw unsupportedFailure(
     `The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`,
   );

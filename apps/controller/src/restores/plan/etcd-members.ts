@@ -40,20 +40,20 @@ export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMem
 
 function describeMember(set: StatefulSet, pod: string, overrides: Overrides): EtcdMember {
   const containers = set.spec.template.spec.containers.map((each) => withPodFields(each, set, pod));
-  const found = findEtcdContainer({ spec: { containers } });
-  if (found === undefined)
+  const etcdContainer = findEtcdContainer({ spec: { containers } });
+  if (etcdContainer === undefined)
     throw unsupportedFailure(`No container of the StatefulSet ${set.metadata.name} runs etcd.`);
-  const container = containers.find(({ name }) => name === found.name)!;
-  const { settings } = found;
+  const container = containers.find(({ name }) => name === etcdContainer.name)!;
+  const { settings } = etcdContainer;
   if (settings.has('wal-dir'))
     throw unsupportedFailure('etcd has a separate --wal-dir, which a RestoreRun does not support.');
   // A configuration file overrides all flags, and its content is unknown.
-  const read = (flag: string): string | undefined => {
+  const readFlag = (flag: string): string | undefined => {
     const value = settings.has('config-file') ? undefined : settings.get(flag);
     return value === undefined || isUnresolved(value) ? undefined : value;
   };
   const require = (flag: string, field: keyof Overrides): string => {
-    const value = overrides[field]?.replaceAll('$(POD_NAME)', pod) ?? read(flag);
+    const value = overrides[field]?.replaceAll('$(POD_NAME)', pod) ?? readFlag(flag);
     if (value !== undefined) return value;
     throw unsupportedFailure(
       `The pod template does not show etcd's --${flag}. Give its value in into.${field}.`,
@@ -64,11 +64,11 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
     pod,
     container,
     peerUrls,
-    name: read('name') ?? pod,
+    name: readFlag('name') ?? pod,
     clientUrl: chooseClientUrl(
       set,
       pod,
-      read('advertise-client-urls'),
+      readFlag('advertise-client-urls'),
       settings.get('listen-client-urls') ?? peerUrls[0]!.replace(/:\d+$/, ''),
     ),
     ...locateDataDir(set, container, require('data-dir', 'dataDir'), pod),
@@ -92,8 +92,8 @@ function withPodFields(container: Container, { metadata }: StatefulSet, pod: str
 
 /** Prefers the advertised URL, which the member's certificate names, if it addresses this very pod. */
 function chooseClientUrl(set: StatefulSet, pod: string, advertised = '', listening: string): string {
-  const own = advertised.split(',').find((url) => URL.parse(url)?.hostname.startsWith(`${pod}.`));
-  if (own !== undefined) return own;
+  const ownUrl = advertised.split(',').find((url) => URL.parse(url)?.hostname.startsWith(`${pod}.`));
+  if (ownUrl !== undefined) return ownUrl;
   const [, scheme = 'http', port = '2379'] = /^(https?):\/\/[^,]*?(?::(\d+))?(?:,|$)/.exec(listening) ?? [];
   return `${scheme}://${pod}.${set.spec.serviceName ?? ''}.${set.metadata.namespace!}.svc:${port}`;
 }
@@ -104,9 +104,9 @@ function locateDataDir(
   dataDir: string,
   pod: string,
 ): Pick<EtcdMember, 'claimTemplate' | 'dataDir'> {
-  const below = (folder: string): string => path.posix.relative(folder, dataDir);
+  const relativeDataDir = (folder: string): string => path.posix.relative(folder, dataDir);
   const [mount] = volumeMounts
-    .filter(({ mountPath }) => dataDir.startsWith('/') && !below(mountPath).startsWith('..'))
+    .filter(({ mountPath }) => dataDir.startsWith('/') && !relativeDataDir(mountPath).startsWith('..'))
     .sort((a, b) => b.mountPath.length - a.mountPath.length);
   const claimTemplate = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === mount?.name);
   if (mount === undefined || claimTemplate === undefined) {
@@ -114,10 +114,10 @@ function locateDataDir(
       `The data directory ${dataDir} of ${pod} is not on a volume from volumeClaimTemplates, so there is no volume to replace.`,
     );
   }
-  const expand = (whole: string, name: string): string =>
-    env.findLast((each) => each.name === name)?.value ?? whole;
+  const expand = (matchedText: string, name: string): string =>
+    env.findLast((each) => each.name === name)?.value ?? matchedText;
   const subPath = mount.subPath ?? mount.subPathExpr?.replaceAll(/\$\(([\w.-]+)\)/g, expand) ?? '';
   if (isUnresolved(subPath))
     throw unsupportedFailure(`The subPathExpr ${subPath} of ${pod} is only known at run time.`);
-  return { claimTemplate, dataDir: path.posix.join(subPath, below(mount.mountPath)) };
+  return { claimTemplate, dataDir: path.posix.join(subPath, relativeDataDir(mount.mountPath)) };
 }

@@ -12,9 +12,9 @@ export function formatPlan(
 ): string {
   const { id, point, destination, warnings, users, changes, pod } = plan;
   const { volumes, tenant, pauses, clients } = destination;
-  const written = point.writtenAt === undefined ? '' : `, written at ${point.writtenAt}`;
+  const writtenAtSuffix = point.writtenAt === undefined ? '' : `, written at ${point.writtenAt}`;
   const rows = [
-    ['Restore', `${point.cluster} at revision ${point.revision}${written} (${point.verification})`],
+    ['Restore', `${point.cluster} at revision ${point.revision}${writtenAtSuffix} (${point.verification})`],
     [
       'From',
       `snapshot ${point.snapshot} in the store ${point.store}, ${Math.ceil(point.bytes / 2 ** 20)} MiB`,

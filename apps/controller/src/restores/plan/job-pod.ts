@@ -86,11 +86,11 @@ function listCandidateSecurityContexts(etcd: SecurityContext | undefined): Secur
     );
   }
   const groups = { fsGroup, supplementalGroups, seLinuxOptions };
-  const own = (runAsUser ?? 0) === 0 ? groups : { ...groups, runAsUser, runAsGroup };
+  const securityFields = (runAsUser ?? 0) === 0 ? groups : { ...groups, runAsUser, runAsGroup };
   return [
     ...(isUnknown || runAsUser === 0 ? [{ ...groups, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }] : []),
     // A user other than root needs a group that may write to a new volume.
-    ...(fsGroup === undefined ? [{ ...own, fsGroup: runAsGroup ?? IMAGE_USER }] : []),
-    own,
+    ...(fsGroup === undefined ? [{ ...securityFields, fsGroup: runAsGroup ?? IMAGE_USER }] : []),
+    securityFields,
   ];
 }

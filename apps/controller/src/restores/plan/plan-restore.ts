@@ -45,8 +45,8 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   });
 
   const { from } = run.spec;
-  const earlier = run.status?.plan;
-  const requested = earlier?.point ?? {
+  const earlierPlan = run.status?.plan;
+  const requested = earlierPlan?.point ?? {
     ...from,
     store: from.store ?? (stores.length === 1 ? stores[0] : undefined),
   };
@@ -55,7 +55,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     cluster: requested.cluster,
     store: requested.store,
     revision: requested.revision,
-    time: earlier === undefined ? from.time : undefined,
+    time: earlierPlan === undefined ? from.time : undefined,
     prefix: destination.tenant?.prefix,
     aboveRevision: findStartRevision(destination),
     into: destination.tenant?.cluster ?? destination.clusters?.[0],
@@ -73,7 +73,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   requireAllowedStore(resolved.store, stores);
   const inherited = await requireOwnSnapshot(environment, run, rule, view);
   const users = isTenant ? undefined : requireAcceptedUsers(view);
-  const point: RestorePoint = { ...resolved, writtenAt: earlier?.point.writtenAt ?? resolved.writtenAt };
+  const point: RestorePoint = { ...resolved, writtenAt: earlierPlan?.point.writtenAt ?? resolved.writtenAt };
   const identity = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
   const id = hash('sha256', JSON.stringify(identity)).slice(0, 12);
   const draft = {
@@ -84,7 +84,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     users: users && { live: users.live, summary: users.summary },
     warnings: [
       ...new Set([
-        ...(earlier?.id === id ? earlier.warnings : []),
+        ...(earlierPlan?.id === id ? earlierPlan.warnings : []),
         ...inherited,
         ...warnings,
         ...(users?.warnings ?? []),
@@ -123,12 +123,14 @@ function warnAboutNewerTenants(
   { tenants = [] }: Inspected,
   { writtenAt, snapshotTime }: RestorePoint,
 ): string[] {
-  const newer = tenants
+  const newerTenants = tenants
     .filter(({ metadata }) => Date.parse(metadata.creationTimestamp!) > Date.parse(writtenAt ?? snapshotTime))
     .map(({ metadata }) => `${metadata.namespace!}/${metadata.name}`);
-  return newer.length === 0
+  return newerTenants.length === 0
     ? []
-    : [`these tenants may be newer than the restore point, and then start empty: ${formatList(newer)}`];
+    : [
+        `these tenants may be newer than the restore point, and then start empty: ${formatList(newerTenants)}`,
+      ];
 }
 
 function requireRestoresAllowed(

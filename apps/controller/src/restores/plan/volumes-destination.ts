@@ -67,18 +67,18 @@ export async function inspectVolumes(
   const pods = allPods.filter((pod) => findOwner(pod)?.uid === set.metadata.uid);
   requireRestartable(set, members[0]!, services, pods);
 
-  const listed = await readListedClients(kube, namespace, into.clients ?? []);
+  const listedClients = await readListedClients(kube, namespace, into.clients ?? []);
   const detected = into.clients === undefined ? await findEtcdClients(kube, set, isOwnEndpoint) : [];
-  const clients = mergeClients(product?.clients ?? [], listed, detected);
+  const clients = mergeClients(product?.clients ?? [], listedClients, detected);
   if (
     clients.some((each) => each.kind === 'StatefulSet' && each.namespace === namespace && each.name === name)
   )
     throw unsupportedFailure(`into.clients lists ${name}, which is the etcd itself.`);
-  const planned: MemberPlan[] = [];
-  for (const member of members) planned.push(await planMember(kube, set, member));
+  const plannedMembers: MemberPlan[] = [];
+  for (const member of members) plannedMembers.push(await planMember(kube, set, member));
   requireExclusiveClaims(
     allPods.filter((pod) => !pods.includes(pod)),
-    planned,
+    plannedMembers,
   );
   const targets = await findTargets(kube, run, target, isOwnEndpoint);
 
@@ -101,7 +101,7 @@ export async function inspectVolumes(
         statefulSet,
         uid: uid!,
         generation: generation!,
-        members: await placeMembers(kube, set, planned),
+        members: await placeMembers(kube, set, plannedMembers),
       },
     },
     warnings: [
@@ -155,10 +155,10 @@ async function placeMembers(
       `The restored cluster could not start, because ${obstacle}. Add a node, relax the rule, or scale the StatefulSet down.`,
     );
   }
-  const placed: MemberPlan[] = [];
+  const placedMembers: MemberPlan[] = [];
   for (const [index, member] of members.entries())
-    placed.push({ ...member, nodes: (await followsPod(kube, member)) ? locations[index] : undefined });
-  return placed;
+    placedMembers.push({ ...member, nodes: (await followsPod(kube, member)) ? locations[index] : undefined });
+  return placedMembers;
 }
 
 /** Whether a new volume is created where its first pod runs. Otherwise the pod has to follow the volume. */
@@ -189,8 +189,8 @@ async function findTargets(
     into.target === undefined &&
     !matches(each) &&
     each.spec.endpoints.every((endpoint) => /\.svc\b/.test(endpoint));
-  const others = items.filter((each) => each.metadata.uid !== target?.metadata.uid && matches(each));
-  return target === undefined || isOther(target) ? others : [target, ...others];
+  const otherTargets = items.filter((each) => each.metadata.uid !== target?.metadata.uid && matches(each));
+  return target === undefined || isOther(target) ? otherTargets : [target, ...otherTargets];
 }
 
 async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMember): Promise<MemberPlan> {
@@ -206,15 +206,15 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
   const { metadata, spec } = existing ?? claimTemplate;
   const { accessModes, resources, storageClassName, volumeAttributesClassName, selector } = spec;
   // A claim can name any volume. Only a volume that names the claim in return is this namespace's.
-  const own =
+  const boundVolume =
     existing !== undefined && volume?.spec.claimRef?.uid === existing.metadata.uid ? volume : undefined;
   return {
     name,
     peerUrls,
     dataDir,
     claim,
-    volume: own?.metadata.name,
-    nodes: own?.spec.nodeAffinity?.required?.nodeSelectorTerms,
+    volume: boundVolume?.metadata.name,
+    nodes: boundVolume?.spec.nodeAffinity?.required?.nodeSelectorTerms,
     claimLabels: { ...metadata.labels, ...set.spec.selector.matchLabels },
     claimAnnotations: Object.fromEntries(
       Object.entries(metadata.annotations ?? {}).filter(

@@ -25,16 +25,16 @@ interface Progress {
 /** Decides which users the restored cluster gets. A backup captures the live ones, even from one surviving member. */
 export const readUsers: Step = async (context) => {
   const { api, run, plan, status } = context;
-  const [into] = listClusters(context);
+  const [destinationCluster] = listClusters(context);
   const users = chooseUsers(run);
   const { backup: usersBackup, waitsFor } =
-    into === undefined || users === 'none' || plan.users?.live === 'disabled'
+    destinationCluster === undefined || users === 'none' || plan.users?.live === 'disabled'
       ? { backup: undefined, waitsFor: undefined }
       : await attemptBackup(context, 'users', status.usersBackup);
   if (waitsFor !== undefined) return waiting(waitsFor, { usersBackup });
   const { cluster, store, snapshot } = plan.point;
   const { needsBackup, enabled, live, usersFrom, summary } = requireAcceptedUsers(
-    await api.planRestore(snapshot, { cluster, store, into, users }),
+    await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users }),
   );
   const refuse = (message: string): RestoreFailure =>
     new RestoreFailure('restore-run.authentication', message);
@@ -130,7 +130,7 @@ export const pinSafetyBackup: Step = async (context) => {
 /** Starts the backup of the data that is now served, without waiting for it. It also ends the pause of the backups. */
 export const requestBackup: Step = async (context) => {
   const { api, run, plan, status } = context;
-  const [cluster, ...others] = listClusters(context);
+  const [cluster, ...otherClusters] = listClusters(context);
   if (cluster === undefined) return done(NO_TARGET);
   try {
     // After a rollback the members are only starting. A cluster that had no quorum before is not waited for.
@@ -138,8 +138,8 @@ export const requestBackup: Step = async (context) => {
     if (isStarting && measureStepMs(context) < WAIT_MS && (await api.probe(cluster)).quorum !== true)
       return waiting('Waiting until etcd has a quorum again.');
     const { backup: finalBackup } = await advanceBackup(context, 'final', status.finalBackup);
-    for (const other of others)
-      await api.backUp(other, `${run.metadata.uid!}-${other}`).catch(ignoreFinalError);
+    for (const otherCluster of otherClusters)
+      await api.backUp(otherCluster, `${run.metadata.uid!}-${otherCluster}`).catch(ignoreFinalError);
     return done('Requested a backup.', { finalBackup });
   } catch (error) {
     return done(`The backup will be requested again: ${describeError(error)}`);
@@ -174,9 +174,9 @@ function listClusters({ plan: { destination } }: StepContext): readonly string[]
 async function advanceBackup(
   context: StepContext,
   purpose: string,
-  known: BackupRecord | undefined,
+  knownBackup: BackupRecord | undefined,
 ): Promise<Progress> {
-  if (known?.finishedAt !== undefined) return { backup: known };
+  if (knownBackup?.finishedAt !== undefined) return { backup: knownBackup };
   const { api, run } = context;
   const now = new Date();
   let job: JobView | undefined;
@@ -184,7 +184,11 @@ async function advanceBackup(
     api: { ...api, job: async (id) => (job = await api.job(id)) },
     cluster: listClusters(context)[0]!,
     now,
-    run: { metadata: { ...run.metadata, uid: `${run.metadata.uid!}-${purpose}` }, spec: {}, status: known },
+    run: {
+      metadata: { ...run.metadata, uid: `${run.metadata.uid!}-${purpose}` },
+      spec: {},
+      status: knownBackup,
+    },
   }).catch((error: unknown) => {
     if (!isFinalApiError(error)) throw error;
     return toFailedStatus({ phase: 'Failed' }, { code: error.code, message: formatWithAdvice(error) }, now);
@@ -201,10 +205,10 @@ async function advanceBackup(
 async function attemptBackup(
   context: StepContext,
   purpose: string,
-  known: BackupRecord | undefined,
+  knownBackup: BackupRecord | undefined,
 ): Promise<Progress> {
-  const progress = await advanceBackup(context, purpose, known).catch((error: unknown): Progress => ({
-    backup: known ?? { phase: 'Pending' },
+  const progress = await advanceBackup(context, purpose, knownBackup).catch((error: unknown): Progress => ({
+    backup: knownBackup ?? { phase: 'Pending' },
     waitsFor: describeError(error),
     isStalled: true,
   }));

@@ -49,7 +49,7 @@ function buildMemberPod({ metadata, spec, status }: StatefulSet, name: string): 
     name: claim.metadata.name,
     persistentVolumeClaim: { claimName: `${claim.metadata.name}-${name}` },
   }));
-  const others = (spec.template.spec.volumes ?? []).filter(
+  const otherVolumes = (spec.template.spec.volumes ?? []).filter(
     (volume) => !claims.some((claim) => claim.name === volume.name),
   );
   return {
@@ -77,7 +77,7 @@ function buildMemberPod({ metadata, spec, status }: StatefulSet, name: string): 
       hostname: name,
       subdomain: spec.serviceName,
       automountServiceAccountToken: false,
-      volumes: [...claims, ...others],
+      volumes: [...claims, ...otherVolumes],
     },
   };
 }

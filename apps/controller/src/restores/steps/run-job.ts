@@ -20,12 +20,12 @@ export async function runJob(context: StepContext, description: JobDescription):
   const name = nameJob(context, description.suffix);
   const job = await kube.find<Job>(objectPath('Job', namespace, name));
   if (job?.metadata.deletionTimestamp !== undefined) return waiting(`The Job ${name} is being replaced.`);
-  const ended = job?.status?.conditions?.find(
+  const endCondition = job?.status?.conditions?.find(
     ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
   );
   // The Job comes first, because `removeJobs` finds a ticket only through its Job. The pod waits for the Secret.
   if (job === undefined) await kube.create(objectPath('Job', namespace), buildJob(context, description));
-  if (ended === undefined) await provideTicket(context, name, description.download);
+  if (endCondition === undefined) await provideTicket(context, name, description.download);
   if (job === undefined) return waiting(`The Job ${name} is starting.`);
   const { items } = await kube.list<Pod>(
     objectPath('Pod', namespace),
@@ -36,13 +36,13 @@ export async function runJob(context: StepContext, description: JobDescription):
       .toSorted((a, b) => a.metadata.creationTimestamp!.localeCompare(b.metadata.creationTimestamp!))
       .at(-1),
   );
-  if (ended === undefined && items.length === 0)
+  if (endCondition === undefined && items.length === 0)
     return waiting(`The Job ${name} has no pod yet. Its events show why.`);
-  if (ended === undefined) return waiting(`The Job ${name} is running. ${detail}`.trim());
-  if (ended.type === 'Complete') return done(detail);
+  if (endCondition === undefined) return waiting(`The Job ${name} is running. ${detail}`.trim());
+  if (endCondition.type === 'Complete') return done(detail);
   throw new RestoreFailure(
     'restore-run.job-failed',
-    `The Job ${name} failed. ${detail || (ended.message ?? '')}`,
+    `The Job ${name} failed. ${detail || (endCondition.message ?? '')}`,
   );
 }
 
@@ -77,8 +77,15 @@ function describePodStatus(pod: Pod | undefined): string {
   const unscheduled = pod?.status?.conditions?.find(
     ({ type, status }) => type === 'PodScheduled' && status === 'False',
   );
-  const ending = terminated?.message ?? (terminated?.exitCode === 0 ? undefined : terminated?.reason);
-  return (pod?.status?.message ?? ending ?? pending?.message ?? unscheduled?.message ?? '').trim();
+  const terminationMessage =
+    terminated?.message ?? (terminated?.exitCode === 0 ? undefined : terminated?.reason);
+  return (
+    pod?.status?.message ??
+    terminationMessage ??
+    pending?.message ??
+    unscheduled?.message ??
+    ''
+  ).trim();
 }
 
 /** Deletes the run's Jobs and their tickets. It is done when their pods are gone, so that they write and mount nothing any more. */

@@ -35,15 +35,15 @@ export function describeTenantJob(context: PlanContext, mode: ReplacePrefixTask[
 export const checkKeys: Step = (context) => runJob(context, describeTenantJob(context, 'check'));
 
 export const writeKeys: Step = async (context) => {
-  const stopped = await stopClients(context);
-  return stopped.isDone ? runJob(context, describeTenantJob(context, 'write')) : stopped;
+  const stopResult = await stopClients(context);
+  return stopResult.isDone ? runJob(context, describeTenantJob(context, 'write')) : stopResult;
 };
 
 /** The tenant must not start on a mixture of old and restored keys, so a failed Job is replaced until one succeeds. */
 export const putBackKeys: Step = async (context) => {
-  const stopped = await stopClients(context);
+  const stopResult = await stopClients(context);
   try {
-    return stopped.isDone ? await runJob(context, describeTenantJob(context, 'undo')) : stopped;
+    return stopResult.isDone ? await runJob(context, describeTenantJob(context, 'undo')) : stopResult;
   } catch (error) {
     if (error instanceof RestoreFailure) await removeJobs(context);
     throw error;

@@ -123,10 +123,10 @@ async function recordVolumes(context: StepContext, { claim, volume }: MemberPlan
     reclaimPolicy: spec.persistentVolumeReclaimPolicy,
   });
   const name = nameSpareClaim(context.plan, claim, 'restore');
-  const filled = await readClaim(context, name);
+  const filledClaim = await readClaim(context, name);
   const restored =
-    filled?.spec.volumeName === undefined ? undefined : await readVolume(filled.spec.volumeName);
-  if (restored === undefined || restored.spec.claimRef?.uid !== filled?.metadata.uid)
+    filledClaim?.spec.volumeName === undefined ? undefined : await readVolume(filledClaim.spec.volumeName);
+  if (restored === undefined || restored.spec.claimRef?.uid !== filledClaim?.metadata.uid)
     throw new RestoreFailure('restore-run.changed', `The claim ${name} has lost its volume.`);
   return {
     claim,
@@ -142,10 +142,10 @@ export const checkZones: Step = async ({ kube, namespace, plan, status }) => {
   );
   const locate = async ({ name }: RecordedVolume): Promise<Location> =>
     (await kube.find<Volume>(volumePath(name)))?.spec.nodeAffinity?.required?.nodeSelectorTerms;
-  const old = await settleAll(status.volumes!.flatMap((each) => each.old ?? []).map(locate));
+  const oldVolumes = await settleAll(status.volumes!.flatMap((each) => each.old ?? []).map(locate));
   const restored = await settleAll(status.volumes!.map((each) => locate(each.restored)));
   const placement = await Placement.read(kube, set);
-  const problem = placement.findObstacle(restored) ?? placement.findLostSpread(old, restored);
+  const problem = placement.findObstacle(restored) ?? placement.findLostSpread(oldVolumes, restored);
   if (problem === undefined)
     return done('The members can start on the new volumes, which are as spread as the old ones.');
   throw new RestoreFailure(
@@ -190,15 +190,15 @@ async function moveVolumesWhileStopped(
   message: string,
   move: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
 ): Promise<StepResult> {
-  const stopped = combineResults([await stopClients(context), await stopEtcd(context)], '');
-  return stopped.isDone ? combineResults(await forEachMember(context, move), message) : stopped;
+  const stopResult = combineResults([await stopClients(context), await stopEtcd(context)], '');
+  return stopResult.isDone ? combineResults(await forEachMember(context, move), message) : stopResult;
 }
 
 /** The Job ends before the step times out, so that the status has the Job's diagnosis. */
 export const verifyCluster: Step = async (context) => {
   // A client that something has started again must not use data that may still be rolled back.
-  const stopped = await stopClients(context);
-  if (!stopped.isDone) return stopped;
+  const stopResult = await stopClients(context);
+  if (!stopResult.isDone) return stopResult;
   return runJob(context, {
     suffix: 'verify',
     task: {
@@ -215,12 +215,12 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
   return async (context) => {
     const { plan } = context;
     const role = unused === 'old' ? 'before' : 'restore';
-    const kept: string[] = [];
+    const keptNames: string[] = [];
     const results = await forEachMember(context, async ({ claim, claimSpec }, volumes) => {
       const volume = volumes[unused];
       if (volume === undefined) return done('');
       const name = nameSpareClaim(plan, claim, role);
-      kept.push(name);
+      keptNames.push(name);
       return bindVolume(context, volume.name, {
         metadata: { name, labels: labelSpareClaim(plan, role) },
         spec: claimSpec,
@@ -228,9 +228,9 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
     });
     const result = combineResults(
       results,
-      kept.length === 0
+      keptNames.length === 0
         ? 'There were no old volumes.'
-        : `The ${unused} data is kept in the claims ${kept.join(', ')}.`,
+        : `The ${unused} data is kept in the claims ${keptNames.join(', ')}.`,
     );
     if (result.isDone) await resetReclaimPolicies(context);
     return result;
@@ -253,26 +253,26 @@ export const discardNewVolumes: Step = async (context) => {
   const { kube, namespace, plan } = context;
   await resetReclaimPolicies(context);
   for (const { claim } of plan.destination.volumes!.members) {
-    const filled = await readClaim(context, nameSpareClaim(plan, claim, 'restore'));
-    if (filled !== undefined && filled.metadata.deletionTimestamp === undefined)
-      await kube.removeIfPresent(objectPath('PersistentVolumeClaim', namespace, filled.metadata.name));
+    const filledClaim = await readClaim(context, nameSpareClaim(plan, claim, 'restore'));
+    if (filledClaim !== undefined && filledClaim.metadata.deletionTimestamp === undefined)
+      await kube.removeIfPresent(objectPath('PersistentVolumeClaim', namespace, filledClaim.metadata.name));
   }
   return done('Deleted the new claims.');
 };
 
 /** A volume that has lost its claim stays on Retain, because the policy Delete would destroy it at once. */
 async function resetReclaimPolicies(context: StepContext): Promise<void> {
-  for (const recorded of (context.status.volumes ?? []).flatMap(({ old, restored }) =>
+  for (const recordedVolume of (context.status.volumes ?? []).flatMap(({ old, restored }) =>
     [old ?? [], restored].flat(),
   )) {
-    const claimRef = (await context.kube.find<Volume>(volumePath(recorded.name)))?.spec.claimRef;
+    const claimRef = (await context.kube.find<Volume>(volumePath(recordedVolume.name)))?.spec.claimRef;
     const claim = claimRef && (await readClaim(context, claimRef.name));
     if (
       claim !== undefined &&
       claim.metadata.uid === claimRef?.uid &&
       claim.metadata.deletionTimestamp === undefined
     )
-      await setReclaimPolicy(context.kube, recorded.name, recorded.reclaimPolicy);
+      await setReclaimPolicy(context.kube, recordedVolume.name, recordedVolume.reclaimPolicy);
   }
 }
 

@@ -41,28 +41,30 @@ function isPrintableKey(key: string): boolean {
   return /^[\w.-]{1,60}$/.test(key);
 }
 
-function describeUnknownKey(key: string, known: readonly string[]): string {
-  const suggestion = suggestClosestName(key, known);
+function describeUnknownKey(key: string, knownNames: readonly string[]): string {
+  const suggestion = suggestClosestName(key, knownNames);
   if (suggestion !== undefined) return `is not a key here. Did you mean ${suggestion}?`;
-  return known.length === 0 ? 'is not a key here.' : `is not a key here; there are ${known.join(', ')}.`;
+  return knownNames.length === 0
+    ? 'is not a key here.'
+    : `is not a key here; there are ${knownNames.join(', ')}.`;
 }
 
-function describeIssue(issue: z.core.$ZodIssue, given: unknown): string {
-  return `${explainIssue(issue, given).replace(/\.$/, '')}.`;
+function describeIssue(issue: z.core.$ZodIssue, input: unknown): string {
+  return `${explainIssue(issue, input).replace(/\.$/, '')}.`;
 }
 
-function explainIssue(issue: z.core.$ZodIssue, given: unknown): string {
-  if (given === null) return 'has no value';
+function explainIssue(issue: z.core.$ZodIssue, input: unknown): string {
+  if (input === null) return 'has no value';
   switch (issue.code) {
     case 'custom':
       return issue.message;
     case 'invalid_type':
-      return given === undefined ? 'is missing' : `is not ${describeExpectedType(issue.expected, given)}`;
+      return input === undefined ? 'is missing' : `is not ${describeExpectedType(issue.expected, input)}`;
     case 'invalid_value':
-      return given === undefined ? 'is missing' : `is not one of ${issue.values.map(String).join(', ')}`;
+      return input === undefined ? 'is missing' : `is not one of ${issue.values.map(String).join(', ')}`;
     case 'invalid_key': {
-      const own = issue.issues.find(({ code }) => code === 'custom' || code === 'invalid_format');
-      return own?.message ?? 'is not a valid name';
+      const specificIssue = issue.issues.find(({ code }) => code === 'custom' || code === 'invalid_format');
+      return specificIssue?.message ?? 'is not a valid name';
     }
     case 'too_small':
       return issue.origin === 'number' ? `is less than ${issue.minimum}` : 'is empty';
@@ -81,8 +83,8 @@ function explainIssue(issue: z.core.$ZodIssue, given: unknown): string {
   }
 }
 
-function describeExpectedType(expected: string, given: unknown): string {
-  const isPlain = typeof given === 'number' || typeof given === 'boolean';
+function describeExpectedType(expected: string, input: unknown): string {
+  const isPlain = typeof input === 'number' || typeof input === 'boolean';
   switch (expected) {
     case 'string':
       return isPlain ? 'a text: put it in quotes' : 'a text';

@@ -24,7 +24,7 @@ export const entryNameSchema = () =>
 const limitedTo = labelsSchema.optional();
 
 /** The permissions of an API key or of an OpenID Connect group. */
-const rights = {
+const permissionFields = {
   role: choiceOrList(ROLES).meta({
     description:
       'One role, or a list such as `[operator, reader]`. A viewer sees clusters and backups. An operator can also back up, cancel and download. An admin can also change clusters. A reader is a viewer that can also read the keys and values in snapshots.',
@@ -52,7 +52,7 @@ const rights = {
     .meta({ description: 'Lets a reader request the values of Secrets, which are otherwise masked.' }),
 };
 
-const { role, ...limits } = rights;
+const { role, ...limits } = permissionFields;
 const asOfKey = { description: 'The same as the setting of this name in `api.keys`.' };
 
 const apiKey = z.strictObject({

@@ -9,7 +9,7 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const namespaceSchema = () =>
   text({ pattern: LABEL, otherwise: 'is not a namespace name: lower-case letters, digits and dashes' });
 
-const kubeconfigFileSchema = (described: string) => filePath().optional().meta({ description: described });
+const kubeconfigFileSchema = (description: string) => filePath().optional().meta({ description });
 
 const SECRETS = Array.from({ length: 8 }, (_, index) => `etcd-kloset-declared-${index + 1}`);
 

@@ -3,10 +3,10 @@ import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
 import { duration, text, boolean, integer } from './scalars.ts';
 
-const keepCountSchema = (what: string) =>
+const keepCountSchema = (period: string) =>
   integer(-1, 1_000_000)
     .optional()
-    .meta({ description: `${what}. -1 means no limit.` });
+    .meta({ description: `${period}. -1 means no limit.` });
 
 /** The rules have the same names as in restic. */
 const rules = {

@@ -10,7 +10,7 @@ interface ScalarKind<Value> {
    * Parses a value. An error message continues a sentence that starts with the key, such as "is not a
    * duration".
    */
-  readonly read: (given: unknown) => Value | Invalid;
+  readonly read: (input: unknown) => Value | Invalid;
   /** The JSON Schema for editors. */
   readonly json: Readonly<Record<string, unknown>>;
 }
@@ -22,16 +22,16 @@ class Invalid {
   }
 }
 
-function missingValueProblem(given: undefined | null): Invalid {
-  return new Invalid(given === null ? 'has no value' : 'is missing');
+function missingValueProblem(input: undefined | null): Invalid {
+  return new Invalid(input === null ? 'has no value' : 'is missing');
 }
 
 /** A scalar schema with our own error messages, which never echo the value. */
 function scalarSchema<Value, Given>({ read, json }: ScalarKind<Value>): z.ZodType<Value, Given> {
   const schema = z
     .unknown()
-    .transform((given, context): Value => {
-      const value = given === undefined || given === null ? missingValueProblem(given) : read(given);
+    .transform((input, context): Value => {
+      const value = input === undefined || input === null ? missingValueProblem(input) : read(input);
       if (!(value instanceof Invalid)) return value;
       context.addIssue({ code: 'custom', message: value.message });
       return z.NEVER;
@@ -46,13 +46,13 @@ const DURATION = /^(\d+(\.\d+)?(ms|s|m|h|d|w))+$/;
 const LONGEST_DURATION = 64;
 
 /** A duration as on the command line, such as `90s`, `1h30m` or `7d`, in milliseconds. */
-export function duration(least: string, most: string): z.ZodType<number, string> {
-  const [lowest, highest] = [tryParseDuration(least)!, tryParseDuration(most)!];
+export function duration(min: string, max: string): z.ZodType<number, string> {
+  const [lowest, highest] = [tryParseDuration(min)!, tryParseDuration(max)!];
   return scalarSchema({
-    read: (given) => {
-      const ms = typeof given === 'string' ? tryParseDuration(given) : undefined;
+    read: (input) => {
+      const ms = typeof input === 'string' ? tryParseDuration(input) : undefined;
       if (ms === undefined) return new Invalid('is not a duration such as 90s, 5m, 2h or 7d');
-      return ms < lowest || ms > highest ? new Invalid(`is not from ${least} to ${most}`) : ms;
+      return ms < lowest || ms > highest ? new Invalid(`is not from ${min} to ${max}`) : ms;
     },
     json: { anyOf: [{ type: 'string', pattern: DURATION.source }, VARIABLE] },
   });
@@ -70,13 +70,13 @@ const SIZE_BYTES = { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 4
 const SIZE = /^(\d{1,12})(B|KiB|MiB|GiB|TiB)$/;
 
 /** `256MiB`, `2GiB`: bytes. */
-export function size(least: string, most: string): z.ZodType<number, string> {
-  const [lowest, highest] = [tryParseByteSize(least)!, tryParseByteSize(most)!];
+export function size(min: string, max: string): z.ZodType<number, string> {
+  const [lowest, highest] = [tryParseByteSize(min)!, tryParseByteSize(max)!];
   return scalarSchema({
-    read: (given) => {
-      const bytes = typeof given === 'string' ? tryParseByteSize(given) : undefined;
+    read: (input) => {
+      const bytes = typeof input === 'string' ? tryParseByteSize(input) : undefined;
       if (bytes === undefined) return new Invalid('is not a size such as 64KiB, 256MiB or 2GiB');
-      return bytes < lowest || bytes > highest ? new Invalid(`is not from ${least} to ${most}`) : bytes;
+      return bytes < lowest || bytes > highest ? new Invalid(`is not from ${min} to ${max}`) : bytes;
     },
     json: { anyOf: [{ type: 'string', pattern: SIZE.source }, VARIABLE] },
   });
@@ -88,23 +88,23 @@ function tryParseByteSize(text: string): number | undefined {
 }
 
 /** An integer. A string of digits is accepted too, because variables are strings. */
-export function integer(least: number, most: number): z.ZodType<number, number | string> {
+export function integer(min: number, max: number): z.ZodType<number, number | string> {
   return scalarSchema({
-    read: (given) => {
-      const number = typeof given === 'string' && /^-?\d{1,15}$/.test(given) ? Number(given) : given;
+    read: (input) => {
+      const number = typeof input === 'string' && /^-?\d{1,15}$/.test(input) ? Number(input) : input;
       if (typeof number !== 'number' || !Number.isSafeInteger(number))
         return new Invalid('is not a whole number');
-      return number < least || number > most ? new Invalid(`is not from ${least} to ${most}`) : number;
+      return number < min || number > max ? new Invalid(`is not from ${min} to ${max}`) : number;
     },
-    json: { anyOf: [{ type: 'integer', minimum: least, maximum: most }, VARIABLE] },
+    json: { anyOf: [{ type: 'integer', minimum: min, maximum: max }, VARIABLE] },
   });
 }
 
 export function boolean(): z.ZodType<boolean, boolean | string> {
   return scalarSchema({
-    read: (given) => {
-      if (given === true || given === 'true') return true;
-      if (given === false || given === 'false') return false;
+    read: (input) => {
+      if (input === true || input === 'true') return true;
+      if (input === false || input === 'false') return false;
       return new Invalid('is neither true nor false');
     },
     json: { anyOf: [{ type: 'boolean' }, VARIABLE] },
@@ -113,8 +113,8 @@ export function boolean(): z.ZodType<boolean, boolean | string> {
 
 export function choice<const Choice extends string>(choices: readonly Choice[]): z.ZodType<Choice, Choice> {
   return scalarSchema({
-    read: (given) =>
-      choices.find((each) => each === given) ?? new Invalid(`is not one of ${choices.join(', ')}`),
+    read: (input) =>
+      choices.find((each) => each === input) ?? new Invalid(`is not one of ${choices.join(', ')}`),
     json: { anyOf: [{ enum: [...choices] }, VARIABLE] },
   });
 }
@@ -135,18 +135,18 @@ export function text({ longest = 4096, pattern, otherwise, problemOf }: TextRule
   string
 > {
   return scalarSchema({
-    read: (given) => {
-      if (typeof given !== 'string') return new Invalid(describeNonStringValue(given));
-      if (given === '') return new Invalid('is empty');
-      if (given.length > longest) return new Invalid(`is longer than ${longest} characters`);
-      if (/\p{Cc}/u.test(given) || !given.isWellFormed())
+    read: (input) => {
+      if (typeof input !== 'string') return new Invalid(describeNonStringValue(input));
+      if (input === '') return new Invalid('is empty');
+      if (input.length > longest) return new Invalid(`is longer than ${longest} characters`);
+      if (/\p{Cc}/u.test(input) || !input.isWellFormed())
         return new Invalid('has characters that cannot be printed');
-      if (/^[‘’‚“”„«»].*[‘’‚“”„«»]$/u.test(given))
+      if (/^[‘’‚“”„«»].*[‘’‚“”„«»]$/u.test(input))
         return new Invalid('is in typographic quotes: use plain quotes, or none');
-      if (pattern !== undefined && !pattern.test(given))
+      if (pattern !== undefined && !pattern.test(input))
         return new Invalid(otherwise ?? 'does not have the required format');
-      const problem = problemOf?.(given);
-      return problem === undefined ? given : new Invalid(problem);
+      const problem = problemOf?.(input);
+      return problem === undefined ? input : new Invalid(problem);
     },
     // The pattern is not published to editors, because any part of the text can be a variable.
     json: { type: 'string', minLength: 1 },
@@ -168,8 +168,8 @@ export function secretsSubfolderSchema(): z.ZodType<string, string> {
   });
 }
 
-function describeNonStringValue(given: unknown): string {
-  return typeof given === 'object' ? 'is not a text' : 'is not a text: put it in quotes';
+function describeNonStringValue(input: unknown): string {
+  return typeof input === 'object' ? 'is not a text' : 'is not a text: put it in quotes';
 }
 
 /** One of the choices, or a non-empty list of them. */
@@ -177,10 +177,10 @@ export function choiceOrList<const Choice extends string>(
   choices: readonly Choice[],
 ): z.ZodType<Choice | Choice[], Choice | readonly Choice[]> {
   return scalarSchema({
-    read: (given) => {
-      const items = [given].flat();
+    read: (input) => {
+      const items = [input].flat();
       const isValid = items.length > 0 && items.every((item) => choices.some((each) => each === item));
-      return isValid ? (given as Choice | Choice[]) : new Invalid(`is not one of ${choices.join(', ')}`);
+      return isValid ? (input as Choice | Choice[]) : new Invalid(`is not one of ${choices.join(', ')}`);
     },
     json: {
       anyOf: [

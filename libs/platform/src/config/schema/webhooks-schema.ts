@@ -78,27 +78,28 @@ const KEYS_OF_FORMATS = [
 ] as const;
 
 /** Mistakes between the keys of one webhook: the key, and the end of a sentence that begins with it. */
-export function findWebhookMistakes(given: Webhook): [key: string, message: string][] {
-  const { format, url, urlFile } = given;
-  const found: [string, string][] = [];
+export function findWebhookMistakes(webhook: Webhook): [key: string, message: string][] {
+  const { format, url, urlFile } = webhook;
+  const mistakes: [string, string][] = [];
   for (const [key, owner, isRequired] of KEYS_OF_FORMATS) {
-    if (format !== owner && given[key] !== undefined) found.push([key, `is for the format ${owner} only.`]);
-    if (format === owner && isRequired && given[key] === undefined)
-      found.push([key, `is missing: the format ${format} needs it.`]);
+    if (format !== owner && webhook[key] !== undefined)
+      mistakes.push([key, `is for the format ${owner} only.`]);
+    if (format === owner && isRequired && webhook[key] === undefined)
+      mistakes.push([key, `is missing: the format ${format} needs it.`]);
   }
   const problem = url === undefined ? undefined : webhookUrlProblem(url, format);
-  if (problem !== undefined) found.push(['url', `${problem}.`]);
+  if (problem !== undefined) mistakes.push(['url', `${problem}.`]);
   if (url !== undefined && urlFile !== undefined)
-    found.push(['urlFile', 'conflicts with url: give only one of them.']);
+    mistakes.push(['urlFile', 'conflicts with url: give only one of them.']);
   if ((url ?? urlFile) === undefined && format !== 'pagerduty')
-    found.push(['url', 'is missing: give url or urlFile.']);
-  if (format === 'heartbeat' && given.events !== undefined)
-    found.push(['events', 'has no effect on a heartbeat.']);
-  if (format === 'email' && given.headersFile !== undefined)
-    found.push(['headersFile', 'has no effect on an e-mail.']);
-  if ((given.email?.user === undefined) !== (given.email?.passwordFile === undefined))
-    found.push(['email', 'has one of user and passwordFile: give both.']);
-  return found;
+    mistakes.push(['url', 'is missing: give url or urlFile.']);
+  if (format === 'heartbeat' && webhook.events !== undefined)
+    mistakes.push(['events', 'has no effect on a heartbeat.']);
+  if (format === 'email' && webhook.headersFile !== undefined)
+    mistakes.push(['headersFile', 'has no effect on an e-mail.']);
+  if ((webhook.email?.user === undefined) !== (webhook.email?.passwordFile === undefined))
+    mistakes.push(['email', 'has one of user and passwordFile: give both.']);
+  return mistakes;
 }
 
 export function webhookUrlProblem(url: string, format: Format): string | undefined {
@@ -113,16 +114,16 @@ export function webhookUrlProblem(url: string, format: Format): string | undefin
 
 /** The files that a webhook names, by their keys. */
 export function listWebhookFiles(
-  given: Pick<Webhook, 'urlFile' | 'secretFile' | 'routingKeyFile' | 'headersFile'> & {
+  webhook: Pick<Webhook, 'urlFile' | 'secretFile' | 'routingKeyFile' | 'headersFile'> & {
     readonly email?: { readonly passwordFile?: string | undefined } | undefined;
   },
 ): Record<string, string | undefined> {
-  const { urlFile, secretFile, routingKeyFile, headersFile } = given;
+  const { urlFile, secretFile, routingKeyFile, headersFile } = webhook;
   return {
     urlFile,
     secretFile,
     routingKeyFile,
     headersFile,
-    'email.passwordFile': given.email?.passwordFile,
+    'email.passwordFile': webhook.email?.passwordFile,
   };
 }

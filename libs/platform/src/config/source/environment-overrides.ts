@@ -13,12 +13,12 @@ interface Setting {
 /** All keys that a variable of the environment can set: `limits.storeOutage` is ETCD_KLOSET_LIMITS_STORE_OUTAGE. */
 export function listEnvironmentSettings(schema: JsonSchema, path: readonly string[] = []): Setting[] {
   return Object.entries(schema.properties ?? {}).flatMap(([key, property]) => {
-    const here = [...path, key];
-    if (property.properties !== undefined) return listEnvironmentSettings(property, here);
+    const propertyPath = [...path, key];
+    if (property.properties !== undefined) return listEnvironmentSettings(property, propertyPath);
     const isList = property.items !== undefined;
     // Stores, clusters, keys and webhooks are too structured for a variable.
     if (property.additionalProperties !== undefined || property.items?.properties !== undefined) return [];
-    return [{ path: here, variable: toVariableName(here), isList }];
+    return [{ path: propertyPath, variable: toVariableName(propertyPath), isList }];
   });
 }
 
@@ -38,11 +38,11 @@ export const VARIABLE_ALIASES: Readonly<Record<string, string>> = {
  * our prefix belong to the CLI.
  */
 export function findUnknownVariables(settings: readonly Setting[], names: readonly string[]): string[] {
-  const known = new Set(settings.map(({ variable }) => variable));
+  const knownVariables = new Set(settings.map(({ variable }) => variable));
   const sections = new Set(settings.map(({ path: [section] }) => `${toVariableName([section!])}_`));
   return names.filter(
     (name) =>
-      !known.has(name) &&
+      !knownVariables.has(name) &&
       !NON_SETTING_VARIABLES.has(name) &&
       [...sections].some((section) => name.startsWith(section)),
   );
@@ -76,8 +76,8 @@ export function withEnvironmentOverrides(
       (each) => each !== undefined && (environment[each] ?? '') !== '',
     );
     if (name === undefined) continue;
-    const given = withoutLineEnding(environment[name]!);
-    setAtPath(merged, path, isList ? given.split(',').map((each) => each.trim()) : given);
+    const text = withoutLineEnding(environment[name]!);
+    setAtPath(merged, path, isList ? text.split(',').map((each) => each.trim()) : text);
     setBy.set(path.join('.'), name);
   }
   for (const forms of ALTERNATIVE_FORMS.filter((paths) => paths.some((path) => setBy.has(path)))) {

@@ -36,10 +36,10 @@ export function readSecretSync(file: string, namedBy: string): string {
     return withoutLineEnding(text);
   } catch (cause) {
     const code = (cause as NodeJS.ErrnoException).code;
-    const why = code === undefined ? `: ${(cause as Error).message}` : ` (${code})`;
+    const reason = code === undefined ? `: ${(cause as Error).message}` : ` (${code})`;
     throw new PlatformError(
       'secret.unreadable',
-      `The file ${file} that ${namedBy} names cannot be read${why}.`,
+      `The file ${file} that ${namedBy} names cannot be read${reason}.`,
       {
         advice: 'Check the path and the permissions.',
         context: { file },
@@ -59,15 +59,16 @@ export function interpolate(text: string, variables: Variables): { text: string;
   const mistakes: string[] = [];
   const replaced = text.replace(
     /\$\$\{|\$\{([^}]*)\}|\$\{/g,
-    (whole, name: string | undefined, offset: number) => {
-      if (whole === '$${') return '${';
+    (matchedText, name: string | undefined, offset: number) => {
+      if (matchedText === '$${') return '${';
       if (name === undefined || !/^[A-Za-z_]\w*$/.test(name)) {
         mistakes.push('has a ${ that does not start a ${NAME}; write $${ for the literal characters.');
         return '';
       }
       try {
         const value = variables(name);
-        const isHostOfUrl = text.endsWith('://', offset) || /^:\d/.test(text.slice(offset + whole.length));
+        const isHostOfUrl =
+          text.endsWith('://', offset) || /^:\d/.test(text.slice(offset + matchedText.length));
         if (value !== undefined) return isHostOfUrl && isIPv6(value) ? `[${value}]` : value;
         mistakes.push(`needs the environment variable ${name}, which is not set (nor is ${name}_FILE).`);
       } catch (error) {

@@ -138,26 +138,26 @@ function toKeyPath(nodes: readonly unknown[]): Path {
 /** The offset of a key or list item, or of the deepest existing one along the path. */
 function findOffset(document: Document, path: Path): number | undefined {
   let node: unknown = document.contents;
-  let found: number | undefined;
+  let offset: number | undefined;
   for (const segment of path) {
     if (isAlias(node)) node = resolveAlias(node, document);
     if (isMap(node)) {
       const pair = node.items.find(({ key }) => isScalar(key) && String(key.value) === String(segment));
       if (pair === undefined) break;
-      found = startOffset(pair.key as Node);
+      offset = startOffset(pair.key as Node);
       node = pair.value;
     } else if (isSeq(node)) {
       node = node.items[Number(segment)];
       if (node === undefined) break;
-      found = startOffset(node as Node);
+      offset = startOffset(node as Node);
     } else break;
   }
-  return found;
+  return offset;
 }
 
 /** The parser's own messages may echo the input, which may be a secret. */
 function syntaxMessage(code: ErrorCode): string {
-  const known: Partial<Record<ErrorCode, string>> = {
+  const messageByCode: Partial<Record<ErrorCode, string>> = {
     DUPLICATE_KEY: 'This key appears twice.',
     TAB_AS_INDENT: 'A tab indents this line: use spaces.',
     BAD_INDENT: 'The indentation of this line does not match the lines before it.',
@@ -166,5 +166,5 @@ function syntaxMessage(code: ErrorCode): string {
     BLOCK_AS_IMPLICIT_KEY: 'A string that contains ": " needs quotes.',
     BAD_ALIAS: 'An alias (*name) is not valid here. A string that begins with * needs quotes.',
   };
-  return known[code] ?? 'This is not YAML: check quotes, colons and indentation.';
+  return messageByCode[code] ?? 'This is not YAML: check quotes, colons and indentation.';
 }
