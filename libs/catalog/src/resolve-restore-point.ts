@@ -7,6 +7,7 @@
  *   named. Restore points from before it keep working.
  * - Everything that the user must know is returned with the result, or thrown as a refusal.
  */
+import { findDataLoss } from '@etcd-kloset/change-log';
 import {
   type Cluster,
   findSnapshot,
@@ -18,7 +19,7 @@ import {
   type SnapshotSummary,
   type Store,
 } from '@etcd-kloset/kloset';
-import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
+import { describeSnapshotOrigin, findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
 import { resolveNewestWrite } from './resolve-newest-write.ts';
 import { resolveRevision } from './resolve-revision.ts';
 import { resolveTime } from './resolve-time.ts';
@@ -101,11 +102,13 @@ export async function resolveRestorePoint(
           ? await resolveRevision(named, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };
   const ofSnapshot =
-    isLatest && isPointInTime ? await listHiddenUnreadableRecords(named) : await listSnapshotWarnings(named);
+    isLatest && isPointInTime ? await listHistoryWarnings(named) : await listSnapshotWarnings(named);
   return {
     ...resolved,
     cluster,
-    warnings: [...(doubt === undefined ? [] : [doubt]), ...warnings, ...ofSnapshot, ...resolved.warnings],
+    warnings: [
+      ...new Set([...(doubt === undefined ? [] : [doubt]), ...warnings, ...ofSnapshot, ...resolved.warnings]),
+    ],
   };
 }
 
@@ -125,14 +128,28 @@ async function readNamedSummary(
   };
 }
 
-/** Warns about unreadable records after the last backup of the cluster. If a file was imported after them, none of them is `latest`. */
-async function listHiddenUnreadableRecords({ cluster, summary }: Named): Promise<string[]> {
-  if (summary.source === 'cluster' && summary.insteadOf === undefined) return [];
+/** Warns if another cluster has used the name, and about unreadable records that an imported file keeps from being `latest`. */
+async function listHistoryWarnings({ cluster, summary }: Named): Promise<string[]> {
+  if (summary.source === 'cluster' && summary.insteadOf === undefined) return listContestWarnings(summary);
   const { intact, unreadable } = await readSnapshotCatalog(cluster);
-  const live = intact.findLast(({ source, insteadOf }) => source === 'cluster' && insteadOf === undefined);
-  return unreadable
-    .filter(({ id }) => (live?.id ?? '') < id && id < summary.id)
+  const backups = intact.filter(({ source }) => source === 'cluster');
+  const certain = backups.findLast(({ insteadOf }) => insteadOf === undefined);
+  const warnings = unreadable
+    .filter(({ id }) => (certain?.id ?? '') < id && id < summary.id)
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
+  const last = backups.at(-1);
+  if (last === undefined || (await findDataLoss(cluster, last)) !== undefined) return warnings;
+  const ambiguity = await findNameAmbiguity({ cluster, summary: last });
+  return [...warnings, ...(ambiguity === undefined ? listContestWarnings(last) : [ambiguity])];
+}
+
+function listContestWarnings(summary: SnapshotSummary): string[] {
+  const { cluster: name, contestedBy } = summary;
+  return contestedBy === undefined
+    ? []
+    : [
+        `another cluster was also backed up as ${name}, last in snapshot ${contestedBy}. Make sure that you mean the cluster of snapshot ${describeSnapshotOrigin(summary)}`,
+      ];
 }
 
 /**
@@ -143,7 +160,8 @@ async function listHiddenUnreadableRecords({ cluster, summary }: Named): Promise
 export async function listSnapshotWarnings({ cluster, summary, isLatest }: Named): Promise<string[]> {
   const ambiguity = await findNameAmbiguity({ cluster, summary });
   if (ambiguity !== undefined) return [ambiguity];
-  if (!isLatest || summary.source !== 'file') return [];
+  if (!isLatest) return [];
+  if (summary.source !== 'file') return listContestWarnings(summary);
   const live = (await readSnapshotCatalog(cluster)).intact.findLast(({ source }) => source === 'cluster');
   return live === undefined
     ? []

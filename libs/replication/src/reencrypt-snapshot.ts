@@ -101,6 +101,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       ...draft.summary,
       id,
       insteadOf: source.insteadOf,
+      contestedBy: source.contestedBy,
       clockOffsetMs: source.clockOffsetMs,
       // Keep the size and checksum of the original stream, because a restore does not reproduce it byte for
       // byte.

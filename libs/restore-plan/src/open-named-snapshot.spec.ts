@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { resolveRestorePoint } from '@etcd-kloset/catalog';
 import {
   clusterByName,
   newTimestampedId,
@@ -105,6 +106,20 @@ describe('the latest snapshot, for a restore', () => {
       });
     expect((await open('show')).id).toBe(id);
   });
+
+  it.each([undefined, 'now' as const])(
+    'comes with a warning if another cluster has recently used the name, with the time %s',
+    async (time) => {
+      const other = await record(2, { insteadOf: await record(1, {}) });
+      const id = await record(3, { contestedBy: other });
+      const resolve = (reference: string) =>
+        resolveRestorePoint(cluster, { reference, cluster: 'prod', time });
+      expect((await resolve('latest')).warnings).toEqual([
+        expect.stringMatching(`^another cluster was also backed up as prod.*${other}.*${id}`),
+      ]);
+      expect((await resolve(id)).warnings).toEqual([]);
+    },
+  );
 
   it('fails for an unknown cluster name, and lists the known names', async () => {
     await record(1, {});

@@ -31,6 +31,8 @@ export interface Piece {
   readonly isFirst?: boolean;
   /** Whether the backup warned that the name may refer to another cluster, or that etcd has lost its data. */
   readonly hasWarned?: boolean;
+  /** When the backup stored its record. */
+  readonly storedAt?: number;
   /** How far the clock of the backup's host was ahead. */
   readonly clockErrorMs?: number;
   /** A file whose time says nothing about its content. */
@@ -139,7 +141,7 @@ export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era'
 
 function describeSnapshot(
   world: World,
-  { writer }: StoredObject,
+  { writer, modified }: StoredObject,
   { id, revision, insteadOf }: SnapshotSummary,
 ): Piece {
   const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
@@ -160,6 +162,7 @@ function describeSnapshot(
       .list(world.stores.primary)
       .some(({ kind, isIntact, observedAt }) => kind === 'snapshot' && isIntact && observedAt < at),
     hasWarned: insteadOf !== undefined,
+    storedAt: modified.getTime(),
     clockErrorMs: Math.max(0, writer.clockErrorMs),
     isUndated: file?.isDated === false,
     timelyStates: [],

@@ -34,6 +34,7 @@ const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question
     ({ pieces }) => pieces.some(({ kind, state }) => kind === 'import' && state.keys.size === 0),
   ],
   [/two clusters, or etcd may have lost its data/, (facts) => facts.hasForeignBackup || facts.hasDataLoss],
+  [/another cluster was also backed up/, (facts) => facts.hasForeignBackup],
   [/(?<!may have )lost its data/, (facts) => facts.hasDataLoss],
   [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
   [
@@ -91,12 +92,12 @@ export function* judgeAnswer(
   yield* judgeData(facts, answer);
   if (isLossOpen && states.includes(facts.openDataLoss.state))
     yield `${kind} restores the snapshot after a data loss`;
-  if (
-    states.length === 0 ||
-    states.some(expected.isRight) ||
-    states.some((state) => facts.isOwnerOfName(state))
-  )
+  if (states.length === 0 || states.some(expected.isRight)) return;
+  if (states.some((state) => facts.isOwnerOfName(state))) {
+    if (facts.isNameContested && !warnings.some((each) => /import|another cluster|two clusters/.test(each)))
+      yield `${kind} restores the other cluster without a warning`;
     return;
+  }
   if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
   else if (!states.some(expected.isEarlier) && !warnings.some((each) => /import|another cluster/.test(each)))
     yield `${kind} restores a later or foreign state`;

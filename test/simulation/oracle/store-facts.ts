@@ -3,6 +3,9 @@ import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
 import { findRestorableStates, type StoredPiece, type Piece } from './inventory.ts';
 
+/** A cluster that was not backed up for this long loses its claim to the name. */
+const CLAIM_MS = 7 * 86_400_000;
+
 /** What is true of one store at one time, according to the model. */
 export class StoreFacts {
   readonly world: World;
@@ -71,6 +74,26 @@ export class StoreFacts {
     return this.hasForeignOwner && this.world.otherEtcd.periods.some(({ disk }) => disk.state === state);
   }
 
+  /**
+   * Whether our cluster was backed up in the last week, and no operator has declared a rebuild. A backup that overlapped the other
+   * cluster's next one does not count, because that one could not record it.
+   */
+  get isNameContested(): boolean {
+    const all = [...this.world.inventory.pieces.values()];
+    const overlaps = (own: Piece): boolean =>
+      all.some(
+        ({ isForeign, observedAt }) =>
+          isForeign && own.observedAt <= observedAt && observedAt <= own.storedAt!,
+      );
+    const own = this.livePieces.findLast(({ kind }) => kind === 'snapshot');
+    return (
+      this.world.acceptedEras.size === 0 &&
+      own?.isIntact === true &&
+      scheduler.now - own.observedAt < CLAIM_MS &&
+      !overlaps(own)
+    );
+  }
+
   get hasRollback(): boolean {
     return this.world.etcd.period.era > 0;
   }
@@ -109,7 +132,7 @@ export class StoreFacts {
       this.world.acceptedEras.size > 0
     )
       return undefined;
-    const isRecent = scheduler.now - before.observedAt < 7 * 86_400_000;
+    const isRecent = scheduler.now - before.observedAt < CLAIM_MS;
     const isFirstLoss = !hasLostData(first.state, before.state);
     // The cluster may have been restored from a file or a damaged snapshot that was stored before all of these.
     const original = [...this.world.inventory.pieces.values()].find(

@@ -116,6 +116,16 @@ describe('a name that is used for another cluster', () => {
     expect((await latest()).summary.id).toBe(back.id);
   });
 
+  it('is recorded as contested for a week after that, or until --new-cluster', async () => {
+    await backUp('a', rows('prod', 10, 200));
+    const other = await backUp('b', rows('staging', 10, 150));
+    const contest = async (backup?: Backup) => (await backUp('a', rows('prod', 10, 210), backup)).contestedBy;
+    expect([await contest(), await contest()]).toEqual([other.id, other.id]);
+    expect(await contest({ minutesLater: 7 * 24 * 60 })).toBeUndefined();
+    const again = await backUp('b', rows('staging', 10, 150));
+    expect([await contest(), await contest({ isNewCluster: true })]).toEqual([again.id, undefined]);
+  });
+
   it('refers to the new cluster after a confirmation in the store, which does not cover the next change', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));

@@ -192,6 +192,25 @@ async function hasClaimExpired(
   return segments.every((each) => observedAtMs(each) < expiredBeforeMs);
 }
 
+/**
+ * Returns the snapshot id for `contestedBy`. The cluster that had the name first gets it back with its next backup, although that
+ * cluster may be the one that was backed up by mistake.
+ *
+ * @param previous the snapshot that the new one descends from
+ */
+export function findContestingSnapshotId(
+  { etcd, time }: Pick<Newcomer, 'etcd' | 'time'>,
+  previous: SnapshotSummary | undefined,
+  { ambiguous }: Pick<OwnParent, 'ambiguous'>,
+): string | undefined {
+  const isContested =
+    ambiguous !== undefined &&
+    previous !== undefined &&
+    ![{ etcd }, previous].some((each) => isSameEtcd(ambiguous, each));
+  const id = isContested ? ambiguous.id : previous?.contestedBy;
+  return id !== undefined && +time - +timeOfId(id) < CLAIM_EXPIRY_MS ? id : undefined;
+}
+
 /** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */
 export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
   return (await readAcknowledgements(cluster)).includes(newClusterConfirmation(snapshot));

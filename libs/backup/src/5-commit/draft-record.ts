@@ -18,6 +18,7 @@ import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
 import {
   compareWithOvertakenBackup,
+  findContestingSnapshotId,
   findLastUnambiguousSnapshotId,
   findOvertakenBackup,
   isNewClusterConfirmed,
@@ -155,6 +156,10 @@ export async function draftRecord(
       laterRowsCrc: last?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
       insteadOf,
+      contestedBy:
+        options.isNewCluster === true
+          ? undefined
+          : findContestingSnapshotId(options.facts, end?.snapshot ?? parent.summary, parent.read),
     },
     rowChunks,
     tables,
