@@ -7,7 +7,8 @@ const TIMEOUT_MS = (MINUTES + 10) * 60_000;
 /** Rare combinations that once gave a wrong answer. A change to the generator can turn them into other histories. */
 const REGRESSION_SEEDS = [
   1000391, 2000281, 2000472, 2000475, 2002441, 2002493, 2002608, 2002822, 2003015, 2003108, 2003111, 2003295,
-  2003400, 2003605, 2004233, 2004359, 2004636, 2004883,
+  2003400, 2003605, 2004233, 2004359, 2004636, 2004883, 3000201, 3000235, 3000265, 3000669, 3000885, 3001009,
+  3001197, 3001360, 3001555, 3001587,
 ];
 
 describe('random histories', () => {

@@ -40,8 +40,12 @@ export async function resolveTime(
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = named;
   const all = await listWithNamedSnapshot(named);
+  // If the clocks of its host and the store disagreed, a snapshot is certainly earlier only if it is so by both.
   const isCertainBase = (each: SnapshotSummary): boolean =>
-    each.source === 'cluster' && each.insteadOf === undefined && isTakenBy(each, time);
+    each.source === 'cluster' &&
+    each.insteadOf === undefined &&
+    isTakenBy(each, time) &&
+    Date.parse(each.time) <= +time;
   const first = Math.max(
     0,
     Math.min(

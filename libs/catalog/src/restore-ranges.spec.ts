@@ -71,6 +71,11 @@ describe('restore ranges', () => {
     ]);
   });
 
+  it('reach as far back as a later snapshot does after a restore has undone a compaction', async () => {
+    const all = [taken('a', [40, 50]), taken('b', [80, 90]), taken('c', [10, 120])];
+    expect(await shown(all)).toEqual([['10-120', 'a,b,c', undefined]]);
+  });
+
   it.each([
     ['with another etcd cluster id', { clusterId: 'c2' }],
     ['of a cluster that took the name', { insteadOf: 'a' }],

@@ -29,25 +29,25 @@ export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string
       timeline.segments,
       damaged,
     );
-    const end = {
+    let range: RestoreRange = {
+      from: own.from,
       to: reached,
       changeLogUntil: segments.length === 0 ? undefined : lastWriteTime(segments.at(-1)!),
+      timeline,
+      snapshots: [snapshot],
+      previous: ranges.at(-1)?.snapshots.at(-1),
     };
-    const last = ranges.at(-1);
-    if (last === undefined || own.from > last.to + 1)
-      ranges.push({
-        from: own.from,
-        ...end,
-        timeline,
-        snapshots: [snapshot],
-        previous: last?.snapshots.at(-1),
-      });
-    else
-      ranges[ranges.length - 1] = {
-        ...last,
-        ...(reached >= last.to && end),
-        snapshots: [...last.snapshots, snapshot],
+    // A restore can undo a compaction, so a snapshot may reach further back than the earlier ones.
+    while (range.from <= (ranges.at(-1)?.to ?? -Infinity) + 1) {
+      const last = ranges.pop()!;
+      range = {
+        ...(range.to >= last.to ? range : last),
+        from: Math.min(last.from, range.from),
+        snapshots: [...last.snapshots, ...range.snapshots],
+        previous: last.previous,
       };
+    }
+    ranges.push(range);
   }
   return ranges;
 }

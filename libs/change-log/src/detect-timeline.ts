@@ -14,6 +14,7 @@ import {
   createCheckpoint,
   observedAtMs,
   type SnapshotSummary,
+  writtenByMs,
 } from '@etcd-kloset/kloset';
 import {
   CRC,
@@ -114,7 +115,7 @@ async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Pro
 async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Promise<boolean> {
   const revision = Math.max(1, observed.revision);
   if (end.revision <= revision) return false;
-  if (observed.isConfirmed && observedAtMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs) return true;
+  if (observed.isConfirmed && writtenByMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs) return true;
   // The store may be ahead because another process stored newer writes during this backup. Only the cluster can tell.
   const current = await observed.readClusterRevision();
   return current !== undefined && current < end.revision;

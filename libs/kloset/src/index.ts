@@ -211,6 +211,7 @@ export {
   lastWriteTime,
   listCheckpoints,
   observedAtMs,
+  writtenByMs,
 } from './change-log/history-evidence.ts';
 export { readNewestSegments } from './change-log/newest-segments.ts';
 export { type SkippedObject } from './change-log/segment-headers.ts';

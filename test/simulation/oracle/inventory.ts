@@ -160,7 +160,10 @@ function describeSnapshot(
     isForeign: world.otherEtcd.periods.some((each) => each.disk.state === state),
     isFirst: !world.inventory
       .list(world.stores.primary)
-      .some(({ kind, isIntact, observedAt }) => kind === 'snapshot' && isIntact && observedAt < at),
+      .some(
+        ({ kind, isIntact, observedAt }) =>
+          kind === 'snapshot' && isIntact && (file !== undefined || observedAt < at),
+      ),
     hasWarned: insteadOf !== undefined,
     storedAt: modified.getTime(),
     clockErrorMs: Math.max(0, writer.clockErrorMs),

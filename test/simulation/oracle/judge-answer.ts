@@ -94,7 +94,12 @@ export function* judgeAnswer(
     yield `${kind} restores the snapshot after a data loss`;
   if (states.length === 0 || states.some(expected.isRight)) return;
   if (states.some((state) => facts.isOwnerOfName(state))) {
-    if (facts.isNameContested && !warnings.some((each) => /import|another cluster|two clusters/.test(each)))
+    const isForeign = !states.some(expected.isEarlier);
+    if (
+      isForeign &&
+      facts.isNameContested &&
+      !warnings.some((each) => /import|another cluster|two clusters/.test(each))
+    )
       yield `${kind} restores the other cluster without a warning`;
     return;
   }

@@ -60,7 +60,7 @@ export class StoreFacts {
   /** Whether the other cluster had the name first, as far as the store knew. */
   get hasForeignOwner(): boolean {
     const isFirstForeign = ({ isForeign, isFirst }: Piece): boolean => isForeign && isFirst === true;
-    if (this.pieces.some(isFirstForeign)) return true;
+    if (this.pieces.some(isFirstForeign) || this.#hasLostClaim) return true;
     // After its first snapshot was forgotten, that cluster keeps the name if the last backup of our cluster has warned about that.
     const all = [...this.world.inventory.pieces.values()];
     const first = all.findIndex(isFirstForeign);
@@ -68,6 +68,19 @@ export class StoreFacts {
       .slice(first + 1)
       .filter(({ kind, isForeign }) => kind === 'snapshot' && !isForeign);
     return first !== -1 && ownBackups.at(-1)?.hasWarned !== false;
+  }
+
+  /** Whether the other cluster has been backed up for a week in which our cluster stored nothing. */
+  get #hasLostClaim(): boolean {
+    const all = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind !== 'import');
+    const foreign = all.filter(({ isForeign }) => isForeign);
+    return foreign.some(({ observedAt: end }) => {
+      const start = end - CLAIM_MS;
+      return (
+        foreign[0]!.observedAt <= start &&
+        !all.some(({ isForeign, observedAt }) => !isForeign && start < observedAt && observedAt < end)
+      );
+    });
   }
 
   isOwnerOfName(state: State): boolean {

@@ -187,6 +187,12 @@ describe('a data loss', () => {
     expect(warnings.join()).not.toContain('two clusters');
   });
 
+  it('is not accepted by the second backup after a week without any', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await backUp('a', rows('new', 2, 8), { minutesLater: 8 * 24 * 60 });
+    expect((await backUp('a', rows('new', 2, 9))).insteadOf).toBe(prod.id);
+  });
+
   it.each([0, 10])(
     'is detected if only the row of a revision bump is left, with %i new rows',
     async (count) => {

@@ -1,5 +1,6 @@
 import {
   findDataLoss,
+  findFirstSummary,
   findLastBackup,
   findLastUnambiguousBackup,
   isSameEtcd,
@@ -25,7 +26,7 @@ import { type CompareRows } from './row-overlap.ts';
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
  * original's backup timer, or the cluster was rebuilt from scratch. These cases cannot be told apart, so no backup is
  * refused. Instead, the snapshot records the last unambiguous snapshot in `insteadOf`. That continues until a user
- * resolves it with --new-cluster, or the other cluster has not been backed up for a week.
+ * resolves it with --new-cluster, or only the new cluster has been backed up for a week.
  */
 
 /** How many earlier snapshots are searched for one whose rows can be read. */
@@ -126,7 +127,8 @@ export async function findLastUnambiguousSnapshotId(
   }
   if (insteadOf === undefined) return descends ? undefined : previous.id;
   const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
-  if (descends && (await hasClaimExpired(cluster, insteadOf, certain, newcomer.time))) return undefined;
+  if (descends && (await hasClaimExpired(cluster, insteadOf, certain, newcomer, listing.snapshots)))
+    return undefined;
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
   const overlap = certain && (await newcomer.compareRows(certain));
@@ -179,15 +181,27 @@ async function hasSwitchedBack(
   return summary === undefined || summary.etcd.clusterId === etcd.clusterId;
 }
 
-/** A cluster keeps its claim to the name while its follower runs, even without a new snapshot. */
+/**
+ * A cluster keeps its claim to the name while its follower runs, even without a new snapshot. The newcomer's backups must also have warned
+ * for the whole period. Otherwise a data loss after a week without backups would be accepted by the second backup.
+ */
 async function hasClaimExpired(
   cluster: Cluster,
   id: string,
   summary: SnapshotSummary | undefined,
-  now: Date,
+  newcomer: Newcomer,
+  snapshotIds: readonly string[],
 ): Promise<boolean> {
-  const expiredBeforeMs = now.getTime() - CLAIM_EXPIRY_MS;
-  if (timeOfId(id).getTime() >= expiredBeforeMs) return false;
+  const expiredBeforeMs = newcomer.time.getTime() - CLAIM_EXPIRY_MS;
+  const warned = await findFirstSummary(
+    cluster,
+    snapshotIds.filter((each) => each > id && timeOfId(each).getTime() <= expiredBeforeMs).reverse(),
+    (each) =>
+      each.insteadOf === id &&
+      (each.etcd.clusterId === newcomer.etcd.clusterId || isSameEtcd(each, newcomer)),
+    undefined,
+  );
+  if (warned === undefined) return false;
   const segments = summary === undefined ? [] : await readSegmentsAfter(cluster, summary);
   return segments.every((each) => observedAtMs(each) < expiredBeforeMs);
 }

@@ -13,9 +13,17 @@ import {
   timestampPrefix,
 } from '@etcd-kloset/kloset';
 
-/** Ids order snapshots. If the clocks of two hosts disagree, the id of the later snapshot is moved behind that of the earlier one. */
-export function sortAfterParent(time: Date, clockOffsetMs = 0, parent: SnapshotSummary | undefined): Date {
-  if (parent?.source !== 'cluster' || observedAtMs(parent) >= time.getTime() + clockOffsetMs) return time;
+/**
+ * Ids order snapshots, so they take their time from the store's clock, which all hosts share. A parent's id may still be ahead of that
+ * clock, and the new id is then moved behind it.
+ */
+export function sortAfterParent(
+  hostTime: Date,
+  clockOffsetMs = 0,
+  parent: SnapshotSummary | undefined,
+): Date {
+  const time = new Date(hostTime.getTime() + clockOffsetMs);
+  if (parent?.source !== 'cluster' || observedAtMs(parent) >= time.getTime()) return time;
   const earliest = timeOfId(parent.id).getTime() + 1;
   return earliest > time.getTime() && earliest - time.getTime() <= 2 * SKEW_MS ? new Date(earliest) : time;
 }

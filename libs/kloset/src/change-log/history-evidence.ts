@@ -29,6 +29,11 @@ export function observedAtMs(piece: HistoryPiece): number {
   return piece.seenAt ?? lastWriteTime(piece).getTime();
 }
 
+/** When etcd had certainly reached the last revision of a piece. A follower that was catching up saw that revision after its `seenAt`. */
+export function writtenByMs(piece: HistoryPiece): number {
+  return isSegment(piece) && piece.upToDateAt === undefined ? piece.receivedMs : observedAtMs(piece);
+}
+
 export function compareByObservation(a: HistoryPiece, b: HistoryPiece): number {
   return observedAtMs(a) - observedAtMs(b) || lastRevisionOf(a) - lastRevisionOf(b);
 }

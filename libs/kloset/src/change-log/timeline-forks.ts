@@ -23,6 +23,7 @@ import {
   lastRevisionOf,
   listCheckpoints,
   observedAtMs,
+  writtenByMs,
 } from './history-evidence.ts';
 import { readCheckpoints } from './row-checksums.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
@@ -86,10 +87,14 @@ export async function separateForks(
   const continued = new Set(
     observations.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
   );
+  const overtaken = findOvertakenSnapshots(snapshots);
   const findConflicts = async (list: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
     const linked = isSegment(piece) ? piece.after : (piece.etcd.linkedRevision ?? piece.compactRevision);
     const earlier = list.findReaching(isSegment(piece) ? linked : Math.max(linked, piece.compactRevision));
-    const conflicts = earlier.filter((each) => contradicts(each, piece));
+    const uncompared = isSegment(piece)
+      ? []
+      : [...overtaken].filter((each) => each.revision <= piece.revision && list.pieces.includes(each));
+    const conflicts = [...earlier, ...uncompared].filter((each) => contradicts(each, piece));
     if (conflicts.length > 0) return conflicts;
     // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
     if (isSegment(piece))
@@ -102,7 +107,9 @@ export async function separateForks(
           ? !continued.has(`${each.to} ${each.lastCrc}`)
           : piece.etcd.linkedRevision !== undefined),
     );
-    return findDifferingPieces(cluster, piece, unseen, signal);
+    for (const each of uncompared) if (each.revision < piece.revision) overtaken.delete(each);
+    const comparable = uncompared.filter(({ revision }) => revision >= piece.compactRevision);
+    return findDifferingPieces(cluster, piece, [...unseen, ...comparable], signal);
   };
 
   // The pieces are ordered by a lower bound of their time, so the last one of a list need not be the one that reaches furthest.
@@ -144,12 +151,24 @@ export async function separateForks(
     .map(({ pieces, undone }): Branch => {
       const members = new Set(pieces);
       return {
-        snapshots: snapshots.filter((each) => members.has(each)),
+        // Within one history, the revision orders snapshots even if the clocks of their hosts were wrong.
+        snapshots: snapshots.filter((each) => members.has(each)).sort((a, b) => a.revision - b.revision),
         segments: segments.filter((each) => members.has(each) || !isObservation(each)),
         undone: undone.length === 0 ? undefined : undone,
       };
     })
     .filter((branch) => branch.snapshots.length > 0);
+}
+
+/** Backups that overlap have the same parent. Later backups compare etcd with only one of them, so their link says nothing about the others. */
+function findOvertakenSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
+  const children = Map.groupBy(snapshots, ({ parent }) => parent);
+  return new Set(
+    snapshots.filter(
+      ({ id, parent, etcd }) =>
+        etcd.linkedRevision !== undefined && children.get(parent)!.length > 1 && !children.has(id),
+    ),
+  );
 }
 
 /** Whether a piece continues the last one of a list, as it does when a rollback is undone. */
@@ -181,9 +200,7 @@ function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
   );
   // The rows of a corrupt member differ without any rollback.
   if (hasDiverged) return ![earlier, later].some((each) => !isSegment(each) && each.proof === 'mismatch');
-  const writtenByMs =
-    isSegment(earlier) && earlier.upToDateAt === undefined ? earlier.receivedMs : observedAtMs(earlier);
-  return sharedRevision < end && lastKnownToBeBelow(later, end) > writtenByMs + CLOCK_MARGIN_MS;
+  return sharedRevision < end && lastKnownToBeBelow(later, end) > writtenByMs(earlier) + CLOCK_MARGIN_MS;
 }
 
 /** Returns the last time at which a piece shows the cluster below a revision. */

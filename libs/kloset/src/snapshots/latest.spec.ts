@@ -50,6 +50,20 @@ describe('the latest snapshot', () => {
     expect(await ask([])).toMatchObject({ id: undefined });
   });
 
+  it('comes with a warning if the first two backups overlapped and do not fit together', async () => {
+    const etcd = { ...first.etcd, timeline: 1, linkedRevision: 0 };
+    const doubtAfter = async (revision: number, clusterId: string) =>
+      (
+        await ask([
+          taken(2, 100, undefined, { etcd }),
+          taken(1, revision, undefined, { etcd: { ...etcd, clusterId } }),
+        ])
+      ).doubt;
+    expect(await doubtAfter(110, 'c1')).toBeUndefined();
+    expect(await doubtAfter(110, 'c2')).toContain('may be from another cluster');
+    expect(await doubtAfter(5, 'c1')).toContain('may have lost its data');
+  });
+
   it('is never a backdated snapshot', async () => {
     const aside = taken(0, 130, third, { id: newBackdatedId(new Date(NOW)), ...imported });
     expect(await ask([first, aside])).toMatchObject({ id: first.id });

@@ -131,6 +131,16 @@ async function chooseLatestPastDatedSnapshot(
       doubt: `${id} has a later time, but was taken first: the latest snapshot is ${before}`,
     };
   }
+  if (previousSnapshot !== undefined && areUncomparedBackups(previousSnapshot, newest)) {
+    const uncompared = `the first two backups overlapped, so ${id} was not compared with ${before}`;
+    if (!isSameEtcdCluster(previousSnapshot, newest))
+      return { id, doubt: `${uncompared}, which may be from another cluster` };
+    if (
+      (newest.etcd.raftIndex ?? Infinity) < (previousSnapshot.etcd.raftIndex ?? 0) ||
+      newest.revision < previousSnapshot.revision
+    )
+      return { id, doubt: `${uncompared}, which got further: etcd may have lost its data in between` };
+  }
   // A missing parent is no evidence, because snapshots can be copied individually.
   if (newest.parent === undefined || !ids.includes(newest.parent)) return { id };
   const isBehind =
@@ -169,6 +179,13 @@ async function wasTakenAfterFutureDatedSnapshots(
     );
   }
   return false;
+}
+
+/** Whether each of two backups found the store empty, and so began the first timeline. */
+function areUncomparedBackups(...backups: readonly DatedSnapshot[]): boolean {
+  return backups.every(
+    ({ parent, etcd }) => parent === undefined && etcd.timeline === 1 && etcd.linkedRevision === 0,
+  );
 }
 
 function isSameEtcdCluster(a: DatedSnapshot, b: DatedSnapshot): boolean {
