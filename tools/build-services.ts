@@ -217,6 +217,6 @@ async function buildServices(names: readonly string[]): Promise<void> {
 }
 
 if (import.meta.main) {
-  const wanted = process.argv.slice(2);
-  await buildServices(wanted.length > 0 ? wanted : SERVICES);
+  const requestedServices = process.argv.slice(2);
+  await buildServices(requestedServices.length > 0 ? requestedServices : SERVICES);
 }

@@ -180,8 +180,8 @@ async function renderConfiguration(file: string, examples: readonly string[]): P
   const folder = path.relative(path.dirname(path.join(ROOT, 'k8s', file)), ROOT);
   // The example's instructions create the Secret for cluster definitions, so the example enables that
   // section.
-  const whole = file.startsWith('example/') ? uncommentDefinitions(rendered) : rendered;
-  return `# yaml-language-server: $schema=${folder}/docs/etcd-kloset.schema.json\n${whole}`;
+  const fileText = file.startsWith('example/') ? uncommentDefinitions(rendered) : rendered;
+  return `# yaml-language-server: $schema=${folder}/docs/etcd-kloset.schema.json\n${fileText}`;
 }
 
 /** Uncomments the section about cluster definitions. */

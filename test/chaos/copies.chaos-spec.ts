@@ -62,7 +62,7 @@ await describeWith(requireEtcd('3.5'), 'a storage writer that is killed during r
       if (data!.items.find(({ id }) => id === snapshot)?.copies[0]?.state === 'copied') break;
       await sleep(100);
     }
-    const sound = await runJson(['check', '--read-data', ...storeArguments(system.stores['offsite']!)]);
-    expect(sound).toMatchObject({ sound: true, snapshots: 1 });
+    const checkResult = await runJson(['check', '--read-data', ...storeArguments(system.stores['offsite']!)]);
+    expect(checkResult).toMatchObject({ sound: true, snapshots: 1 });
   });
 });

@@ -179,8 +179,8 @@ await describeWith(
         const last = await writer.hashKV();
         seen.push(last);
         await eventually('all revisions are stored', CATCHES_UP_WITHIN_MS, async () => {
-          const followed = (await lastRuns(system.redis, 'main')).followed.get('prod');
-          return (followed?.revision ?? 0) >= Number(last.revision) ? undefined : JSON.stringify(followed);
+          const position = (await lastRuns(system.redis, 'main')).followed.get('prod');
+          return (position?.revision ?? 0) >= Number(last.revision) ? undefined : JSON.stringify(position);
         });
         const cluster = clusterByName(opened.store, opened.ring, 'prod');
         const summaries = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
@@ -232,10 +232,10 @@ await describeWith(
         const isApart = missing.some(({ after }) => after < at && (before?.revision ?? 0) <= after);
         if (before === undefined || isApart) continue;
         const snapshot = await openSnapshot(opened.store, opened.ring, before.id, 'prod');
-        const moment = await deriveSnapshotAtRevision(snapshot, at);
+        const restorePoint = await deriveSnapshotAtRevision(snapshot, at);
         const compacted = Math.max(0, Number(compactRevision));
-        const summary = { ...moment.summary, compactRevision: compacted };
-        expect({ at, hash: (await computeExpectedHashKV({ ...moment, summary }, 0)).hash }).toEqual({
+        const summary = { ...restorePoint.summary, compactRevision: compacted };
+        expect({ at, hash: (await computeExpectedHashKV({ ...restorePoint, summary }, 0)).hash }).toEqual({
           at,
           hash,
         });

@@ -88,12 +88,12 @@ class Life {
       }
       const cluster = this.#two.cluster(this.#two.sides[at].store);
       const { chunks, tables, snapshots } = await listClusterObjects(cluster);
-      const standIns = await readUnverifiedReplacements(cluster);
+      const replacements = await readUnverifiedReplacements(cluster);
       const needed = new Set<string>();
       for (const id of snapshots) {
         const { needs, replaced } = applyReplacementsToNeeds(
           await this.#two.readNeededObjects(at, id),
-          standIns,
+          replacements,
         );
         for (const { digest } of [...needs, ...replaced]) needed.add(digest);
       }
@@ -175,7 +175,7 @@ class Life {
   }
 
   /** Picks the storage request at which an operation is interrupted. */
-  #moment(): { readonly text: string; readonly isNow: (request: string) => boolean } {
+  #chooseRequest(): { readonly text: string; readonly isNow: (request: string) => boolean } {
     const isWrite = this.#chance.chance(0.5);
     // The distribution is logarithmic, so that early requests are picked more often.
     const number = Math.floor(2 ** this.#chance.between(0, isWrite ? 4 : 8));
@@ -188,7 +188,7 @@ class Life {
 
   /** Simulates a crash: one storage request and all later ones fail, so the operation cannot clean up. */
   async #kill(operation: Operation): Promise<void> {
-    const { text, isNow } = this.#moment();
+    const { text, isNow } = this.#chooseRequest();
     this.#two.log.push(`${operation.text}, killed at ${text}`);
     let isDead = false;
     await this.#tolerantly(operation, (request) => {
@@ -213,7 +213,7 @@ class Life {
     const [first, second] = (chance.chance(0.5) ? pair : pair.reverse()) as [Operation, Operation];
     // Skip key rotation, because objects written with a key that is revoked meanwhile may be rejected.
     if (pair.some(({ what }) => what === 'rotate')) return;
-    const { text, isNow } = this.#moment();
+    const { text, isNow } = this.#chooseRequest();
     const hours = chance.pick([0, 0, 1, 20]);
     this.#two.log.push(`${first.text}, and at ${text}, ${hours} h later: ${second.text}`);
     const isWaited = Promise.withResolvers<undefined>();

@@ -70,7 +70,7 @@ await describeWith(
     /** A second Kubernetes cluster, whose BackupTargets use the same etcd-kloset installation. */
     let berlin: KubeApiserver;
     /** The permissions that the chart grants the controller, in the form `get secrets`. */
-    let rights: ReadonlySet<string>;
+    let permissions: ReadonlySet<string>;
     let system: TestSystem;
     let admin: ApiAddress;
     /** Undefined in a clone without that history. */
@@ -94,7 +94,7 @@ await describeWith(
       for (const name of [NAMESPACE, 'shop-1', 'shop-2', 'strangers', 'legacy'])
         for (const { client } of [kube, berlin])
           await client.create('/api/v1/namespaces', { metadata: { name } });
-      rights = await installChart(kube, 'kubeconfig');
+      permissions = await installChart(kube, 'kubeconfig');
       await installChart(berlin, 'berlin', /^(Custom|ClusterRole|ServiceAccount)/);
       const [adminKey, controller] = [newApiKey('admin'), newApiKey('controller')];
       system = await TestSystem.start({
@@ -425,13 +425,13 @@ await describeWith(
     });
 
     it('fails a run that exceeds its deadline, and one that overrides the team label', async () => {
-      const nobody = await createBackupRun('nobody', { target: 'nobody', deadlineSeconds: 1 });
+      const runWithoutTarget = await createBackupRun('nobody', { target: 'nobody', deadlineSeconds: 1 });
       const otherTeam = await createBackupRun('other-team', { target: 'web', labels: { team: 'other' } });
-      const late = await untilCondition(nobody, 'Failed', 'Failed');
+      const late = await untilCondition(runWithoutTarget, 'Failed', 'Failed');
       expect(late.message).toContain('The BackupTarget nobody does not exist');
       const refused = await untilCondition(otherTeam, 'Failed', 'Failed');
       expect(refused.message).toContain('label team');
-      await expect(kube.client.change(nobody, { spec: { target: 'web' } })).rejects.toThrow(
+      await expect(kube.client.change(runWithoutTarget, { spec: { target: 'web' } })).rejects.toThrow(
         'create a new BackupRun',
       );
     });
@@ -636,7 +636,7 @@ await describeWith(
         const what = subresource === undefined ? resource : `${resource}/${subresource}`;
         return [`${verb} ${what} ${apiGroup}`.trim()];
       });
-      expect([...new Set(used)].sort()).toEqual([...rights].sort());
+      expect([...new Set(used)].sort()).toEqual([...permissions].sort());
     });
   },
 );

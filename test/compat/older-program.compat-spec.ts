@@ -43,9 +43,9 @@ for (const release of BEFORE) {
       const first = await backUp();
       const cluster = clusterByName(at.store, at.owner, 'prod');
       const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
-      const stretch = { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 1, times: [] };
+      const segment = { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 1, times: [] };
       const time = new Date();
-      const follow = (): Promise<string> => putSegment(cluster, stretch, noRows, time);
+      const follow = (): Promise<string> => putSegment(cluster, segment, noRows, time);
       await Promise.all([follow(), follow()]);
       await joinSegmentsNow(cluster);
       await follow();
@@ -84,11 +84,11 @@ for (const release of BEFORE) {
       for (let i = 0; i < 50; i++) await client.put(`key-${i * 2}`, 'newer', await client.grantLease(600));
       await client.compact(await client.put('key-1', 'compacted up to here'), true);
       await client.put('key-2', 'the last one');
-      const light = await backUp();
-      expect(light.basis?.full).toBeDefined();
+      const incremental = await backUp();
+      expect(incremental.basis?.full).toBeDefined();
 
       const live = await client.hashKV();
-      await older('restore', light.id, ...words, '--output', file('light.db'));
+      await older('restore', incremental.id, ...words, '--output', file('light.db'));
       const restored = await RestoredEtcd.fromFile(tools, file('light.db'));
       try {
         // An incremental snapshot's history begins at the first revision after the compaction.
@@ -102,7 +102,7 @@ for (const release of BEFORE) {
         ...['backup', ...words, '--cluster', 'light', '--endpoints', etcd.endpoints.join(',')],
       );
       // The one new row is the version that was overwritten at exactly that revision.
-      expect(next).toMatchObject({ parent: light.id, rows: { new: 1 } });
+      expect(next).toMatchObject({ parent: incremental.id, rows: { new: 1 } });
     });
   });
 }

@@ -28,8 +28,8 @@ import { makeTestStore, type TestStore } from './support/test-store.ts';
  * objects, so that each kind is still applied to some of them.
  */
 const { randomTimes } = globalThis as { randomTimes?: number };
-const selectCases = <T>(all: Iterable<T>, object: number, turns: number): T[] =>
-  [...all].filter((_, at) => randomTimes !== undefined || at % turns === object % turns);
+const selectCases = <T>(all: Iterable<T>, object: number, stride: number): T[] =>
+  [...all].filter((_, at) => randomTimes !== undefined || at % stride === object % stride);
 
 /** Returns pseudo-random bytes that depend only on the seed. */
 function noise(seed: number, length: number): Buffer {
@@ -173,8 +173,8 @@ describe('a damaged store', () => {
 
   it('fails the check for a flipped bit at any position of any object', async () => {
     for (const [object, name] of [...objects.keys()].entries()) {
-      const sound = await hand.read(name);
-      for (const position of selectCases(positions(name, sound.length), object, 9)) {
+      const intactBytes = await hand.read(name);
+      for (const position of selectCases(positions(name, intactBytes.length), object, 9)) {
         await hand.change(name, (bytes) => {
           bytes[position]! ^= 1 << (position % 8);
           return bytes;
@@ -190,11 +190,11 @@ describe('a damaged store', () => {
   it('fails the check for an empty, truncated, extended or missing object', async () => {
     for (const [object, name] of [...objects.keys()].entries()) {
       const { kind } = parseObjectName(name);
-      const sound = await hand.read(name);
+      const intactBytes = await hand.read(name);
       const sized = kind === 'chunk' || kind === 'table';
-      const lengths = [0, 1, 8, 40, sound.length >> 1, sound.length - 1, sound.length + 1];
+      const lengths = [0, 1, 8, 40, intactBytes.length >> 1, intactBytes.length - 1, intactBytes.length + 1];
       for (const length of selectCases(lengths, object, 4)) {
-        await hand.change(name, () => Buffer.concat([sound, Buffer.of(0)]).subarray(0, length));
+        await hand.change(name, () => Buffer.concat([intactBytes, Buffer.of(0)]).subarray(0, length));
         await expectCheckReports(name, sized ? ['wrong-size'] : ['rotten']);
         await hand.undo();
       }

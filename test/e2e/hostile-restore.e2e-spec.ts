@@ -27,7 +27,7 @@ function writes(from: number, to: number): EtcdWrite[] {
 /** Simulates a stolen writer key: records and tables are encrypted correctly but have arbitrary content. */
 describe('a restore of a maliciously crafted snapshot', () => {
   let at: TestStore;
-  let sound: OpenedSnapshot;
+  let intactSnapshot: OpenedSnapshot;
   let tables: Map<string, TableSection[]>;
 
   beforeAll(async () => {
@@ -37,10 +37,11 @@ describe('a restore of a maliciously crafted snapshot', () => {
       await writeEtcdFile(file, writes(2, last));
       await importFile({ store: at.store, ring: at.owner, cluster: 'prod', file });
     }
-    sound = await openSnapshot(at.store, at.owner, 'latest');
-    expect(sound.map.rowChunks).toHaveLength(2);
+    intactSnapshot = await openSnapshot(at.store, at.owner, 'latest');
+    expect(intactSnapshot.map.rowChunks).toHaveLength(2);
     tables = new Map();
-    for (const { digest } of sound.map.tables) tables.set(digest, await readTable(sound.cluster, digest));
+    for (const { digest } of intactSnapshot.map.tables)
+      tables.set(digest, await readTable(intactSnapshot.cluster, digest));
   });
   afterAll(() => at.remove());
 
@@ -80,18 +81,18 @@ describe('a restore of a maliciously crafted snapshot', () => {
   it('succeeds or fails cleanly when the map has arbitrary chunk fields', () =>
     fc.assert(
       fc.asyncProperty(fc.nat(1), chunkChange, async (i, change) => {
-        const rowChunks = sound.map.rowChunks.map((chunk, at): RowChunk => {
+        const rowChunks = intactSnapshot.map.rowChunks.map((chunk, at): RowChunk => {
           if (at !== i) return chunk;
           if (!('field' in change)) return { ...chunk, ...change };
-          return { ...chunk, [change.field]: sound.map.rowChunks[1 - i]![change.field] };
+          return { ...chunk, [change.field]: intactSnapshot.map.rowChunks[1 - i]![change.field] };
         });
-        await expectSuccessOrCleanFailure({ ...sound, map: { ...sound.map, rowChunks } });
+        await expectSuccessOrCleanFailure({ ...intactSnapshot, map: { ...intactSnapshot.map, rowChunks } });
       }),
       { numRuns: 12 },
     ));
 
   it('rejects a map with extra, missing or misplaced chunks', async () => {
-    const { map } = sound;
+    const { map } = intactSnapshot;
     const [first, second] = map.rowChunks;
     const buckets = map.bucketChunks[0]!;
     const asRows = { ...first!, digest: buckets.digest };
@@ -106,7 +107,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
     ];
     for (const change of changes) {
       const restoring = restoreToFile(
-        { ...sound, map: { ...map, ...change } },
+        { ...intactSnapshot, map: { ...map, ...change } },
         path.join(at.folder, 'never.db'),
       );
       await expectRefused(restoring);
@@ -114,7 +115,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
   });
 
   it('rejects a summary that describes the database file incorrectly', async () => {
-    const { summary } = sound;
+    const { summary } = intactSnapshot;
     const changes: Partial<typeof summary>[] = [
       ...[0, 3, 512, 1 << 30].map((pageSize) => ({ pageSize })),
       { statusHash: summary.statusHash ^ 1 },
@@ -124,7 +125,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
     ];
     for (const change of changes) {
       const restoring = restoreToFile(
-        { ...sound, summary: { ...summary, ...change } },
+        { ...intactSnapshot, summary: { ...summary, ...change } },
         path.join(at.folder, 'never.db'),
       );
       await expectRefused(restoring);
@@ -138,19 +139,19 @@ describe('a restore of a maliciously crafted snapshot', () => {
         fc.double({ min: 0, max: 0.99, noNaN: true }),
         fc.nat(255),
         async (i, where, value) => {
-          const { table, section } = sound.map.rowChunks[i]!;
+          const { table, section } = intactSnapshot.map.rowChunks[i]!;
           const sections = tables.get(table)!.map((each, at) => {
             if (at !== section) return each;
             const columns = Uint8Array.from(each.columns);
             columns[Math.floor(where * columns.length)] = value;
             return { ...each, columns };
           });
-          const forged = encryptTable(sound.cluster, sections);
-          await at.storage.put(tableName(sound.cluster.id, forged.digest), forged.parts);
-          const rowChunks = sound.map.rowChunks.map((chunk) =>
+          const forged = encryptTable(intactSnapshot.cluster, sections);
+          await at.storage.put(tableName(intactSnapshot.cluster.id, forged.digest), forged.parts);
+          const rowChunks = intactSnapshot.map.rowChunks.map((chunk) =>
             chunk.table === table ? { ...chunk, table: forged.digest } : chunk,
           );
-          await expectSuccessOrCleanFailure({ ...sound, map: { ...sound.map, rowChunks } });
+          await expectSuccessOrCleanFailure({ ...intactSnapshot, map: { ...intactSnapshot.map, rowChunks } });
         },
       ),
       { numRuns: 12 },

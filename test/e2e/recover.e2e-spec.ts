@@ -249,9 +249,9 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       ...earlier
     } = JSON.parse(readFileSync(journal, 'utf8')) as Record<string, unknown>;
     writeFileSync(journal, JSON.stringify(earlier));
-    const said = await recovered(one, '--from-member', '--cluster', 'prod');
-    expect(said).toContain('a new cluster of node-1, node-2, node-3\n');
-    expect(said).not.toContain('this host has no etcd program');
+    const output = await recovered(one, '--from-member', '--cluster', 'prod');
+    expect(output).toContain('a new cluster of node-1, node-2, node-3\n');
+    expect(output).not.toContain('this host has no etcd program');
     // The other hosts have no quorum on their old data, because only one of them is started.
     const plan = path.join(one.root, 'var/lib/etcd-kloset/etcd-recovery-plan.txt');
     two.switchOn();

@@ -96,14 +96,29 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
   });
 
   it('let a maintenance key list and check, but not back up or restore', async () => {
-    const keeper = ['--store', store, '--keeper-key-file', file('keeper')];
-    await runJson(['snapshots', ...keeper]);
-    await runJson(['check', ...keeper]);
+    const maintenanceOptions = ['--store', store, '--keeper-key-file', file('keeper')];
+    await runJson(['snapshots', ...maintenanceOptions]);
+    await runJson(['check', ...maintenanceOptions]);
     expect(
-      await failing(['backup', ...keeper, '--cluster', 'one', '--endpoints', cluster.endpoints.join()]),
+      await failing([
+        'backup',
+        ...maintenanceOptions,
+        '--cluster',
+        'one',
+        '--endpoints',
+        cluster.endpoints.join(),
+      ]),
     ).toContain('maintenance key');
     expect(
-      await failing(['restore', 'latest', ...keeper, '--cluster', 'one', '--output', file('out.db')]),
+      await failing([
+        'restore',
+        'latest',
+        ...maintenanceOptions,
+        '--cluster',
+        'one',
+        '--output',
+        file('out.db'),
+      ]),
     ).toContain("owner's key");
   });
 

@@ -98,8 +98,11 @@ await describeWith(
       const { Unit: order, Service: given } = parseUnit(lines!);
       const [place] = given!['ReadWritePaths']!;
       expect(order!['RequiresMountsFor']).toEqual([place]);
-      for (const said of [`chown -R ${given!['User']![0]!}: ${place!} `, `ETCD_KLOSET_STORE=${place!}\``])
-        expect(page).toContain(said);
+      for (const expectedText of [
+        `chown -R ${given!['User']![0]!}: ${place!} `,
+        `ETCD_KLOSET_STORE=${place!}\``,
+      ])
+        expect(page).toContain(expectedText);
 
       const program = inRepository('apps/cli/dist/etcd-kloset.js');
       const at = (name: string): string => path.join(folder, `local-${name}`);

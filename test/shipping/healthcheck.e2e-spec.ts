@@ -11,10 +11,10 @@ async function check(port: number, ...args: string[]): Promise<{ code: number; s
     env: { ...process.env, ETCD_KLOSET_OPS_PORT: String(port) },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const said: Buffer[] = [];
-  child.stdout.on('data', (chunk: Buffer) => said.push(chunk));
+  const outputChunks: Buffer[] = [];
+  child.stdout.on('data', (chunk: Buffer) => outputChunks.push(chunk));
   const [code] = (await once(child, 'close')) as [number];
-  return { code, said: Buffer.concat(said).toString() };
+  return { code, said: Buffer.concat(outputChunks).toString() };
 }
 
 describe('the container health check', () => {
@@ -38,10 +38,10 @@ describe('the container health check', () => {
   });
 
   it('fails when nothing listens on the port', async () => {
-    const [nobody] = await freePorts(1);
-    expect(await check(nobody!)).toEqual({
+    const [unusedPort] = await freePorts(1);
+    expect(await check(unusedPort!)).toEqual({
       code: 1,
-      said: expect.stringContaining(`no answer on port ${nobody}`) as string,
+      said: expect.stringContaining(`no answer on port ${unusedPort}`) as string,
     });
   });
 });

@@ -17,7 +17,7 @@ import {
 } from '@etcd-kloset/platform';
 import { snapshotWorkerModule } from '@etcd-kloset/snapshot-worker';
 import { storageWriterModule } from '@etcd-kloset/storage-writer';
-import { storeKeeperModule } from '@etcd-kloset/store-keeper';
+import { maintenanceModule } from '@etcd-kloset/store-keeper';
 import { type INestApplication } from '@nestjs/common';
 import { buildConfiguration, type Configured } from './configure/configure.ts';
 import { type Demo } from './demo/demo.ts';
@@ -101,7 +101,7 @@ async function runServicesUntilStopped(
     snapshotWorkerModule,
     chunkWorkerModule,
     storageWriterModule,
-    storeKeeperModule,
+    maintenanceModule,
     drillWorkerModule,
     followerModule,
   );

@@ -74,7 +74,7 @@ export function startContinuousBackup(
   let lastReport: Promise<unknown> = Promise.resolve();
   const reportGap = ({ after, reason }: ChangeLogGap): void => {
     log.warn('The change log has a gap. A full backup will be taken.', { ...logFields, after, reason });
-    metrics.followedGaps.add(1, logFields);
+    metrics.changeLogGaps.add(1, logFields);
     // This command waits while Redis is unavailable.
     lastReport = emitOnce(redis, 'cluster.gap', { ...logFields, after, reason });
     lastReport.catch(() => undefined);

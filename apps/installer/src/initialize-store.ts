@@ -30,7 +30,7 @@ import { type Secrets } from './secrets-client.ts';
 export interface StoreSetup {
   /** Public age recipients, who become the owners of a new store. */
   readonly recipients: readonly string[];
-  readonly secretNames: { readonly writer: string; readonly keeper: string; readonly journal: string };
+  readonly secretNames: { readonly writer: string; readonly maintenance: string; readonly journal: string };
   readonly log: (line: string) => void;
 }
 
@@ -60,9 +60,9 @@ export async function initializeStore(storage: Storage, secrets: Secrets, setup:
     const files = keyFiles.map(({ name, base64 }) => ({ name, bytes: Buffer.from(base64, 'base64') }));
     await createStore(storage, storeId, files, undefined, log);
   } else if ((await openStore(storage)).id !== storeId) {
-    throw keysMissingError(storage, [secretNames.writer, secretNames.keeper], secretNames.journal);
+    throw keysMissingError(storage, [secretNames.writer, secretNames.maintenance], secretNames.journal);
   }
-  await secrets.create(secretNames.keeper, { 'keeper.key': keeperKey });
+  await secrets.create(secretNames.maintenance, { 'keeper.key': keeperKey });
   await secrets.create(secretNames.writer, { 'writer.key': writerKey });
   await secrets.remove(secretNames.journal);
   log(`Created the store ${storage.url} with the id ${storeId}. Keep the id with the owner key.`);
@@ -74,7 +74,7 @@ async function isInitialized(
   secrets: Secrets,
   { secretNames }: StoreSetup,
 ): Promise<boolean> {
-  const names = [secretNames.writer, secretNames.keeper];
+  const names = [secretNames.writer, secretNames.maintenance];
   const missing: string[] = [];
   for (const name of names) if ((await secrets.read(name)) === undefined) missing.push(name);
   if (await hasStore(storage)) {

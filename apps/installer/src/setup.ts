@@ -65,7 +65,7 @@ export async function setUp(
       recipients: values.recipient ?? [],
       secretNames: {
         writer: requireOption('writer-secret'),
-        keeper: requireOption('keeper-secret'),
+        maintenance: requireOption('keeper-secret'),
         journal: requireOption('journal-secret'),
       },
       log,

@@ -83,7 +83,7 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
       store: 'main',
       cluster,
       threads,
-      addSealJob: (job) => Promise.resolve(jobs.push(job)),
+      addEncryptionJob: (job) => Promise.resolve(jobs.push(job)),
       signal: stop.signal,
       ...changes,
     });

@@ -16,7 +16,7 @@ export interface RemoteSinkOptions {
   /** The threads that have the spool file open. */
   readonly threads: WorkerThreads;
   /** Queues the encryption job for a chunk that has just been staged. */
-  readonly addSealJob: (job: SealJob) => Promise<unknown>;
+  readonly addEncryptionJob: (job: SealJob) => Promise<unknown>;
   /**
    * Abort it when the sink is no longer needed. That cancels all waits and the listener for stored chunks.
    */
@@ -74,7 +74,7 @@ export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
 
 /** Stages the chunk before adding its job, so that the chunk worker always finds the data. */
 async function stageAndQueueChunk(
-  { staging, attempt, store, threads, addSealJob, signal }: RemoteSinkOptions,
+  { staging, attempt, store, threads, addEncryptionJob, signal }: RemoteSinkOptions,
   key: Uint8Array,
   sequence: number,
   chunk: ChunkJob,
@@ -86,7 +86,7 @@ async function stageAndQueueChunk(
   await staging.reserveAndPut(ref, store, bytes, signal);
   releaseBuffer(bytes);
   const { epoch, cluster } = chunk.target;
-  await addSealJob({
+  await addEncryptionJob({
     version: 1,
     chunk: ref,
     store,

@@ -108,7 +108,7 @@ async function buildDraft(
     proof: definition.proof,
     isFollowed: definition.followSeconds !== undefined,
     onGap: (gap) => {
-      metrics.followedGaps.add(1, logFields);
+      metrics.changeLogGaps.add(1, logFields);
       return emitOnce(redis, 'cluster.gap', { ...logFields, ...gap });
     },
     fullEveryMs: definition.fullEverySeconds && definition.fullEverySeconds * 1000,
@@ -148,7 +148,7 @@ function createRemoteSinkFactory(
       onStored: (chunk) => progress.stored(chunk),
       // The job id is unique per attempt and chunk. The first jobs join this trace, and the rest only link to
       // it.
-      addSealJob: (encryptionJob) =>
+      addEncryptionJob: (encryptionJob) =>
         traceFanOutJob(encryptionJob.chunk.sequence, () =>
           addChild(parent, chunks, encryptionJob, {
             jobId: `${encryptionJob.chunk.attempt}-${encryptionJob.chunk.sequence}`,

@@ -1,1 +1,1 @@
-export { storeKeeperModule } from './store-keeper.module.ts';
+export { maintenanceModule } from './store-keeper.module.ts';

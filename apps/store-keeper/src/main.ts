@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { storeKeeperModule } from './index.ts';
+import { maintenanceModule } from './index.ts';
 
-await runWorkers('store-keeper', storeKeeperModule);
+await runWorkers('store-keeper', maintenanceModule);

@@ -4,8 +4,8 @@ import { MaintenanceProcessor } from './maintenance.processor.ts';
 
 /** The maintenance worker: applies retention, prunes unreferenced objects and checks stores. Its maintenance keys cannot decrypt backups. */
 @Module({ providers: [MaintenanceProcessor] })
-export class StoreKeeperModule {}
+export class MaintenanceModule {}
 
-export function storeKeeperModule(boot: Boot): DynamicModule {
-  return { module: StoreKeeperModule, imports: [bootModule(boot)] };
+export function maintenanceModule(boot: Boot): DynamicModule {
+  return { module: MaintenanceModule, imports: [bootModule(boot)] };
 }

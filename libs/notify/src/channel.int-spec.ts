@@ -9,13 +9,13 @@ import { type ConfigurationInput, configurationFrom, findChannelSettings } from 
 import { type Certificates, makeCertificates, temporaryFolder } from '@etcd-kloset/testing';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { Channel } from './channel.ts';
-import { type ToldIncident } from './state.ts';
+import { type NotifiedIncident } from './state.ts';
 
 const folder = temporaryFolder();
 
 const NAME = '<!channel> *prod* & [eu](x)';
 
-const failed = (cause = 'No member answered.', cluster = NAME): ToldIncident[] => [
+const failed = (cause = 'No member answered.', cluster = NAME): NotifiedIncident[] => [
   {
     dedupKey: 'etcd-kloset-1',
     data: {

@@ -9,7 +9,7 @@ import { type ChannelSecrets, type ChannelSettings } from './channel-settings.ts
 import { combineIncidents, describeEvent, truncate } from './message.ts';
 import { buildDedupKey, pagerDutyResolve, pagerDutyTrigger, slackMessage, teamsMessage } from './payloads.ts';
 import { sendEmail } from './send-email.ts';
-import { type ToldIncident } from './state.ts';
+import { type NotifiedIncident } from './state.ts';
 
 /** healthchecks.io keeps the first 100 kB of a ping; self-hosted instances keep 10 kB by default. */
 const PING_LENGTH = 3000;
@@ -23,7 +23,7 @@ export class Channel {
   }
 
   /** Opens or resolves incidents of one kind with one message. PagerDuty takes only one incident at a time. */
-  async sendIncidents(incidents: readonly ToldIncident[], isResolution: boolean): Promise<void> {
+  async sendIncidents(incidents: readonly NotifiedIncident[], isResolution: boolean): Promise<void> {
     const { format, source } = this.#settings;
     const { dedupKey } = incidents[0]!;
     const data = combineIncidents(incidents.map((incident) => incident.data));

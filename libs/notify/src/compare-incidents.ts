@@ -13,7 +13,7 @@ import {
 import { type EventData } from '@etcd-kloset/jobs/webhooks';
 import { type ChannelSettings, type Labels } from './channel-settings.ts';
 import { buildDedupKey } from './payloads.ts';
-import { type ToldIncident } from './state.ts';
+import { type NotifiedIncident } from './state.ts';
 
 /** The open problems, and what is needed to address them to channels. */
 export interface Situation {
@@ -26,7 +26,7 @@ export interface Situation {
 
 /** An incident to open, to raise to a higher severity, or to resolve. */
 export interface Change {
-  readonly incident: ToldIncident;
+  readonly incident: NotifiedIncident;
   readonly isResolution: boolean;
 }
 
@@ -45,7 +45,7 @@ export function selectChannelProblems(
 }
 
 /** The incidents that should be open in a channel. */
-export function listCurrentIncidents(situation: Situation, channel: ChannelSettings): ToldIncident[] {
+export function listCurrentIncidents(situation: Situation, channel: ChannelSettings): NotifiedIncident[] {
   return listIncidents({ problems: selectChannelProblems(situation, channel) })
     .filter((incident) => isSubscribed(channel, incident))
     .map((incident) => describeIncident(incident, situation, channel));
@@ -55,14 +55,14 @@ export function listCurrentIncidents(situation: Situation, channel: ChannelSetti
 export function compareIncidents(
   situation: Situation,
   channel: ChannelSettings,
-  notifiedIncidents: readonly ToldIncident[],
+  notifiedIncidents: readonly NotifiedIncident[],
 ): Change[] {
-  const occurrenceOf = ({ data }: ToldIncident): string => `${data.problem} ${data.since}`;
+  const occurrenceOf = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
   const current = listCurrentIncidents(situation, channel);
   const currentOccurrences = new Set(current.map(occurrenceOf));
   const openOccurrences = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
   // While the labels of a cluster cannot be read, it may still belong to the channel.
-  const mayStillConcern = (incident: ToldIncident): boolean =>
+  const mayStillConcern = (incident: NotifiedIncident): boolean =>
     channel.selects !== undefined &&
     openOccurrences.has(occurrenceOf(incident)) &&
     incident.data.clusters.some((cluster) => !situation.labels.has(cluster));
@@ -106,7 +106,7 @@ function describeIncident(
   { problem, consequences, severity, clusters }: Incident,
   { findStoreAddress = (store) => store }: Situation,
   { source }: ChannelSettings,
-): ToldIncident {
+): NotifiedIncident {
   const { id, code, store, since, cause, remedy } = problem;
   const data: EventData<'problem.opened'> = {
     problem: id,

@@ -8,5 +8,5 @@ export {
   type ChannelState,
   type NotifierState,
   type NotifierStateStore,
-  type ToldIncident,
+  type NotifiedIncident,
 } from './state.ts';

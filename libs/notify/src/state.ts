@@ -20,12 +20,12 @@ export interface NotifierState {
 
 export interface ChannelState {
   /** The incidents that are open in the channel. */
-  readonly told: readonly ToldIncident[];
+  readonly told: readonly NotifiedIncident[];
   /** Set after a failed delivery: how many have failed in a row, and when to try again (RFC 3339). */
   readonly retry?: { readonly failures: number; readonly at: string } | undefined;
 }
 
-export interface ToldIncident {
+export interface NotifiedIncident {
   /** The incident as it was last sent to the channel. */
   readonly data: EventData<'problem.opened'>;
   /** Identifies the alert in PagerDuty. */

@@ -17,7 +17,7 @@ needs('mount').describe('spooling a snapshot to a disk that is too small', () =>
       { size: 4_000_000, parts: source() },
       {
         folder: disk.folder,
-        wanted: AbortSignal.abort(),
+        releaseRequest: AbortSignal.abort(),
         reserve: () => () => undefined,
         onSpooled: () => spooled++,
       },

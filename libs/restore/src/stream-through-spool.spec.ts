@@ -11,13 +11,13 @@ const WHOLE = Buffer.concat(PARTS);
 describe('spooling a snapshot for a slow receiver', () => {
   let folder: string;
   let made: number;
-  let wanted: AbortController;
+  let releaseRequest: AbortController;
   let reserved: number;
   let isSpooled: PromiseWithResolvers<undefined>;
   beforeEach(() => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-parts-'));
     made = reserved = 0;
-    wanted = new AbortController();
+    releaseRequest = new AbortController();
     isSpooled = Promise.withResolvers();
   });
   afterEach(() => rmSync(folder, { recursive: true }));
@@ -35,7 +35,7 @@ describe('spooling a snapshot for a slow receiver', () => {
       { size: WHOLE.length, parts },
       {
         folder: path.join(folder, 'spool'),
-        wanted: wanted.signal,
+        releaseRequest: releaseRequest.signal,
         reserve: (bytes) => {
           reserved += bytes;
           return () => (reserved -= bytes);
@@ -61,7 +61,7 @@ describe('spooling a snapshot for a slow receiver', () => {
   it('spools all remaining parts as soon as another request waits, and delivers them unchanged', async () => {
     const parts = open();
     const first = (await parts.next()).value as Uint8Array;
-    wanted.abort();
+    releaseRequest.abort();
     await isSpooled.promise;
     expect(made).toBe(PARTS.length);
     expect(reserved).toBe(WHOLE.length - first.length);
@@ -72,7 +72,7 @@ describe('spooling a snapshot for a slow receiver', () => {
   });
 
   it('spools all remaining parts if another request was already waiting', async () => {
-    wanted.abort();
+    releaseRequest.abort();
     const parts = open();
     const first = (await parts.next()).value as Uint8Array;
     await isSpooled.promise;
@@ -82,7 +82,7 @@ describe('spooling a snapshot for a slow receiver', () => {
   it('delivers the right bytes if another request waits from the start or arrives during a part', async () => {
     const late = open();
     const first = late.next();
-    wanted.abort();
+    releaseRequest.abort();
     expect((await rest(late, [(await first).value as Uint8Array])).equals(WHOLE)).toBe(true);
     made = 0;
     expect((await rest(open())).equals(WHOLE)).toBe(true);
@@ -92,7 +92,7 @@ describe('spooling a snapshot for a slow receiver', () => {
     let hasSpace = false;
     const parts = open({ reserve: () => (hasSpace ? () => undefined : undefined) });
     const before = [(await parts.next()).value as Uint8Array];
-    wanted.abort();
+    releaseRequest.abort();
     before.push((await parts.next()).value as Uint8Array);
     await turn();
     expect(made).toBe(2);
@@ -107,14 +107,14 @@ describe('spooling a snapshot for a slow receiver', () => {
     writeFileSync(file, '');
     const parts = open({ folder: file });
     const first = (await parts.next()).value as Uint8Array;
-    wanted.abort();
+    releaseRequest.abort();
     expect((await rest(parts, [first])).equals(WHOLE)).toBe(true);
   });
 
   it('passes on an error of the source and releases the reserved space', async () => {
     const parts = open({}, source(5));
     await parts.next();
-    wanted.abort();
+    releaseRequest.abort();
     await expect(rest(parts)).rejects.toThrow('not equal');
     expect(reserved).toBe(0);
   });

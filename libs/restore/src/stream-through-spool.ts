@@ -12,7 +12,7 @@ export interface SpoolOptions {
   /** The folder for the spool file, created if necessary. Default: the system's temporary folder. */
   readonly folder?: string | undefined;
   /** Aborts when other requests are waiting for the resources that this stream holds. */
-  readonly wanted: AbortSignal;
+  readonly releaseRequest: AbortSignal;
   /**
    * Reserves disk space in the folder. @returns a function that releases it, or undefined if there is not
    * enough
@@ -44,7 +44,7 @@ type Next = () => Promise<Uint8Array | undefined>;
  */
 export async function* streamThroughSpool(
   { size, parts }: Pick<SnapshotStream, 'size' | 'parts'>,
-  { folder = tmpdir(), wanted, reserve, onSpooled }: SpoolOptions,
+  { folder = tmpdir(), releaseRequest, reserve, onSpooled }: SpoolOptions,
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
   let produced = 0;
@@ -64,14 +64,14 @@ export async function* streamThroughSpool(
     // A failure is thrown later, when the receiver asks for the next part.
     spooling.catch(() => undefined);
   };
-  wanted.addEventListener('abort', startSpooling);
+  releaseRequest.addEventListener('abort', startSpooling);
   try {
     while (spooling === undefined) {
       const part = await next();
       if (part === undefined) return;
       // Try again, because space may have become free. Do so before yielding, since a slow receiver blocks
       // there.
-      if (wanted.aborted) startSpooling();
+      if (releaseRequest.aborted) startSpooling();
       yield part;
     }
     const { fd, bytes, after } = await spooling;
@@ -80,7 +80,7 @@ export async function* streamThroughSpool(
     yield* after;
     for (let part = await next(); part !== undefined; part = await next()) yield part;
   } finally {
-    wanted.removeEventListener('abort', startSpooling);
+    releaseRequest.removeEventListener('abort', startSpooling);
     const fd = await spooling?.then((spooled) => spooled.fd).catch(() => undefined);
     if (fd !== undefined) await closeFile(fd);
     releaseSpace?.();

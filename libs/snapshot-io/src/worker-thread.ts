@@ -29,7 +29,7 @@ import {
   type JobResult,
   type PackJob,
   type RowsJob,
-  type SealPackedJob,
+  type EncryptPackedJob,
   type EncryptionTarget,
   type StreamSetup,
   type ThreadJob,
@@ -118,7 +118,7 @@ function runJob(job: ThreadJob): { result: JobResult; transfer: ArrayBuffer[] } 
       const bytes = packChunk(job);
       return { result: { bytes }, transfer: [bytes.buffer] };
     }
-    case 'seal-packed':
+    case 'encrypt-packed':
       return toJobResult(finishPackedChunk(job));
     case 'rows':
     case 'blocks':
@@ -238,7 +238,7 @@ export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer>
 /**
  * Creates a store chunk from the output of {@link packChunk}. @throws SnapshotOperationError `staging.does-not-open`
  */
-function finishPackedChunk({ bytes, key, aad, target, level }: SealPackedJob): EncryptedObject {
+function finishPackedChunk({ bytes, key, aad, target, level }: EncryptPackedJob): EncryptedObject {
   const packed = decryptStaged(key, aad, bytes, allocate) as Buffer;
   const kind = packed.length < HEAD_BYTES || packed[0] !== VERSION ? undefined : KINDS[packed[1]! - 1];
   if (kind === undefined) throw unknownFormatError();

@@ -60,10 +60,10 @@ export function isStorageError(error: unknown): error is StorageError {
   return error instanceof StorageError;
 }
 
-/** How to report one kind of backend failure. `says` completes the message "Could not … in …: ". */
+/** How to report one kind of backend failure. `problem` completes the message "Could not … in …: ". */
 export interface ErrorDescription {
   readonly code: StorageErrorCode;
-  readonly says: string;
+  readonly problem: string;
   readonly advice: string;
   readonly retryable?: boolean;
 }
@@ -74,13 +74,13 @@ export interface ErrorDescription {
  * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function operationError(
-  { code, says, advice, retryable = false }: ErrorDescription,
+  { code, problem, advice, retryable = false }: ErrorDescription,
   operation: string,
   place: string,
   context: ErrorContext,
   cause: unknown,
 ): StorageError {
-  return new StorageError(code, `Could not ${operation} in ${place}: ${says}.`, {
+  return new StorageError(code, `Could not ${operation} in ${place}: ${problem}.`, {
     advice,
     retryable,
     context,

@@ -34,7 +34,7 @@ export async function expectAllRequestsFinish(api: Replicas, ledger: Ledger): Pr
     return describeItems(open);
   });
   await eventually('every waiting client gets a result', ENDS_WITHIN_MS, () =>
-    describeItems([...ledger.following].map(([id, { isTold }]) => (isTold ? undefined : id))),
+    describeItems([...ledger.following].map(([id, { isReported }]) => (isReported ? undefined : id))),
   );
   await Promise.all([...ledger.following.values()].map(({ ended }) => ended));
   ledger.following.clear();
@@ -134,6 +134,8 @@ async function listRedisKeys({ client, prefix }: RedisHandle, pattern: string): 
 }
 
 function describeItems(items: readonly (string | undefined)[]): string | undefined {
-  const said = items.filter((item) => item !== undefined);
-  return said.length === 0 ? undefined : `${said.length} left: ${said.slice(0, 10).join('; ')}`;
+  const reportedItems = items.filter((item) => item !== undefined);
+  return reportedItems.length === 0
+    ? undefined
+    : `${reportedItems.length} left: ${reportedItems.slice(0, 10).join('; ')}`;
 }

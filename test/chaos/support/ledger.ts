@@ -29,11 +29,11 @@ export interface Reported {
 
 /** A client that waits for the outcome of a request. */
 export class Follower {
-  isTold = false;
+  isReported = false;
   readonly ended: Promise<void>;
 
   constructor(following: Promise<void>) {
-    this.ended = following.finally(() => (this.isTold = true));
+    this.ended = following.finally(() => (this.isReported = true));
     // Awaited when all requests have ended.
     this.ended.catch(() => undefined);
   }

@@ -24,7 +24,7 @@ export interface Answer<T> {
   readonly answeredAt: number;
 }
 
-const PATIENCE_MS = 4000;
+const REQUEST_TIMEOUT_MS = 4000;
 const PAUSE_MS = 250;
 
 /**
@@ -47,7 +47,7 @@ export async function requestWithFailover<T>(
         authorization: `Bearer ${key}`,
         ...(idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }),
       },
-      signal: AbortSignal.timeout(PATIENCE_MS),
+      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
     })
       .then(async (response) => ({ status: response.status, body: (await response.json()) as T }))
       // The replica is down, or it died during the response.

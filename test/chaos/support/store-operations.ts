@@ -76,7 +76,7 @@ export function copyOperation(two: TwoStores, to: Place, only?: string): Operati
         if (sentence.startsWith('a prune is running')) onWait();
       };
       const { copied, failed } = await copyPlannedSnapshots(stores[from], stores[to], plan, { warn });
-      for (const { snapshot, error } of isAlone && target.isMended ? [...plan.failed, ...failed] : [])
+      for (const { snapshot, error } of isAlone && target.isRepaired ? [...plan.failed, ...failed] : [])
         assertInvariant(
           !source.whole.has(snapshot),
           `${snapshot} is intact but was not copied: ${describeError(error)}`,
@@ -87,15 +87,15 @@ export function copyOperation(two: TwoStores, to: Place, only?: string): Operati
         target.snapshots.set(id, { isForgotten, isPinned: false });
       }
       if (!isAlone) return;
-      const isSound = await two.createIntactCheck(to);
+      const isIntact = await two.createIntactCheck(to);
       const { chunks, tables } = await listClusterObjects(two.cluster(target.store));
       for (const id of [...plan.present, ...copied]) {
         // A copy does not read objects that the target already has with the right size, so they may be
         // corrupt.
-        const isRotten = (await two.readNeededObjects(from, id)).some(
-          (need) => !isSound(need) && (chunks.has(need.digest) || tables.has(need.digest)),
+        const isCorrupt = (await two.readNeededObjects(from, id)).some(
+          (need) => !isIntact(need) && (chunks.has(need.digest) || tables.has(need.digest)),
         );
-        if (source.whole.has(id) && !isRotten) target.whole.add(id);
+        if (source.whole.has(id) && !isCorrupt) target.whole.add(id);
       }
     },
   };
@@ -173,7 +173,7 @@ export function pruneOne(two: TwoStores, at: Place): Operation {
       const stopped = clusters.find((each) => each.stopped !== undefined)?.stopped;
       // The random schedule can stop retention, and a deletion can outlast the shortened time limit.
       if (stopped === undefined || stopped.code === 'prune.not-deleted') return;
-      if (isAlone && two.sides[at].isMended) throw stopped;
+      if (isAlone && two.sides[at].isRepaired) throw stopped;
     },
   };
 }
@@ -192,7 +192,7 @@ export function checkOperation(two: TwoStores, at: Place): Operation {
       });
       const [problem] = problems;
       assertInvariant(
-        !isAlone || !side.isMended || problem === undefined,
+        !isAlone || !side.isRepaired || problem === undefined,
         `${problem?.object}: ${problem?.message}`,
       );
       if (isAlone) side.isNoted = true;
@@ -209,7 +209,7 @@ export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean):
     at,
     run: async (stores, isAlone) => {
       const side = two.sides[at];
-      const sound = [
+      const intactChecks = [
         await two.createIntactCheck(at),
         ...(isFromOther ? [await two.createIntactCheck(other)] : []),
       ];
@@ -229,10 +229,10 @@ export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean):
       }
       if (!isAlone) return;
       side.isNoted = true;
-      side.isMended = left === 0;
+      side.isRepaired = left === 0;
       for (const id of side.snapshots.keys()) {
         const needs = await two.readNeededObjects(at, id);
-        if (needs.every((need) => sound.some((isSound) => isSound(need)))) side.whole.add(id);
+        if (needs.every((need) => intactChecks.some((isIntact) => isIntact(need)))) side.whole.add(id);
       }
     },
   };
@@ -281,12 +281,12 @@ export async function damageRandomObject(
       bytes[bytes.length >> 1]! ^= 1;
       if (how !== 'delete') await storage.put(name, how === 'spoil' ? bytes : bytes.subarray(0, 100));
       side.damaged.add(name);
-      side.isMended = false;
+      side.isRepaired = false;
       side.isNoted &&= how === 'delete';
       // The damaged object may also be a replacement object that other snapshots depend on.
-      const isSound = await two.createIntactCheck(at);
+      const isIntact = await two.createIntactCheck(at);
       for (const each of side.whole)
-        if (!(await two.readNeededObjects(at, each)).every(isSound)) side.whole.delete(each);
+        if (!(await two.readNeededObjects(at, each)).every(isIntact)) side.whole.delete(each);
     },
   };
 }

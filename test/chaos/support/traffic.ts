@@ -17,7 +17,7 @@ export interface TrafficOptions {
 }
 
 const TEAMS = 5;
-const PUT_PATIENCE_MS = 2000;
+const PUT_TIMEOUT_MS = 2000;
 
 /**
  * Simulates teams that request backups through the API and the queue and cancel some of them, while writing
@@ -133,7 +133,7 @@ export class Traffic {
       const value = `${random.next()} `.repeat(Math.floor(random.between(20, 400)));
       const put = etcd.put(key, value).catch(() => undefined);
       // Do not wait indefinitely for a paused member.
-      await Promise.race([put, sleep(PUT_PATIENCE_MS, undefined, { ref: false })]);
+      await Promise.race([put, sleep(PUT_TIMEOUT_MS, undefined, { ref: false })]);
       await pause(random.between(50, 150), signal);
     }
   }

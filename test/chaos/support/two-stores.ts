@@ -54,10 +54,10 @@ export interface Side {
   readonly damaged: Set<string>;
   /**
    * Whether a check or repair has seen all damage (`isNoted`), and whether a repair has handled it
-   * (`isMended`).
+   * (`isRepaired`).
    */
   isNoted: boolean;
-  isMended: boolean;
+  isRepaired: boolean;
 }
 
 export interface Operation {
@@ -105,7 +105,7 @@ export class TwoStores {
       whole: new Set(),
       damaged: new Set(),
       isNoted: true,
-      isMended: true,
+      isRepaired: true,
     });
     this.folder = folder;
     this.sides = [createSide(stores[0]), createSide(stores[1])];
@@ -157,14 +157,15 @@ export class TwoStores {
     const { store, damaged } = this.sides[at];
     const { id } = this.cluster(store);
     const { chunks, tables } = await listClusterObjects({ store, id });
-    const rotten = new Set<string>();
+    const corruptDigests = new Set<string>();
     for (const name of damaged) {
       const digest = path.basename(name);
       if (!chunks.has(digest) && !tables.has(digest)) continue;
       if (hash('sha256', await store.storage.get(name)) === digest) damaged.delete(name);
-      else rotten.add(digest);
+      else corruptDigests.add(digest);
     }
-    return ({ kind, digest }) => (kind === 'chunk' ? chunks : tables).has(digest) && !rotten.has(digest);
+    return ({ kind, digest }) =>
+      (kind === 'chunk' ? chunks : tables).has(digest) && !corruptDigests.has(digest);
   }
 
   /**
@@ -187,7 +188,7 @@ export class TwoStores {
         const isPinned = side.latePins.has(id) && markers.pinned.includes(id);
         side.snapshots.set(id, { isForgotten: markers.forgotten.includes(id), isPinned });
       }
-      const isSound = await this.createIntactCheck(at);
+      const isIntact = await this.createIntactCheck(at);
       const isDamaged = ({ digest }: NeededObject): boolean =>
         [...side.damaged].some((name) => name.endsWith(digest));
       for (const [id, known] of side.snapshots) {
@@ -214,15 +215,15 @@ export class TwoStores {
           // An object that is damaged in the source cannot have been copied.
           const isInOther = await this.createIntactCheck(otherStoreIndex(at));
           for (const need of needs)
-            if (!isSound(need) && !isInOther(need))
+            if (!isIntact(need) && !isInOther(need))
               side.damaged.add(neededObjectName(this.cluster(side.store).id, need));
         }
-        const lost = needs.find((need) => !isSound(need) && !isDamaged(need));
+        const lost = needs.find((need) => !isIntact(need) && !isDamaged(need));
         assertInvariant(lost === undefined, `${where} has lost ${lost?.kind} ${lost?.digest}`);
-        const hasAll = needs.every(isSound);
+        const hasAll = needs.every(isIntact);
         if (hasAll) side.whole.add(id);
         const isWhole = side.whole.has(id);
-        if (!isWhole && (!side.isMended || markers.incomplete.includes(id))) continue;
+        if (!isWhole && (!side.isRepaired || markers.incomplete.includes(id))) continue;
         // Skip a repeated restore: only a copy or a repair can change how a snapshot is read.
         if (hasAll && this.#files.has(id) && !ranOperation('copy', 'repair')) continue;
         await this.#restore(at, id);

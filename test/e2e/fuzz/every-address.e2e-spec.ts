@@ -53,8 +53,8 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
   };
 
   beforeAll(async () => {
-    const [port, nobody] = await freePorts(2);
-    cluster = { store: 'main', endpoints: [`http://127.0.0.1:${nobody!}`], labels: { team: 'blue' } };
+    const [port, unusedPort] = await freePorts(2);
+    cluster = { store: 'main', endpoints: [`http://127.0.0.1:${unusedPort!}`], labels: { team: 'blue' } };
     const keys = Object.entries(KEYS).map(([name, key]) => {
       const { token, hash } = newApiKey(name);
       tokens[name] = token;

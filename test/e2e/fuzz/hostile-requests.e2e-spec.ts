@@ -28,12 +28,12 @@ await describeWith(requireRedis(), 'hostile requests', (redisServer) => {
   let api: ServiceProcess;
 
   beforeAll(async () => {
-    const [nobody] = await freePorts(1);
+    const [unusedPort] = await freePorts(1);
     system = await TestSystem.start({
       redisServer,
       stores: ['main'],
       configuration: {
-        clusters: { 'fixed-1': { store: 'main', endpoints: [`http://127.0.0.1:${nobody!}`] } },
+        clusters: { 'fixed-1': { store: 'main', endpoints: [`http://127.0.0.1:${unusedPort!}`] } },
         api: { rateLimit: { requestsPerMinute: 100_000, unauthenticatedPerMinute: 100_000 } },
       },
     });

@@ -149,9 +149,9 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
   });
 
   it('reveal neither their secrets nor their URLs in the log or in dead letters', async () => {
-    const said = JSON.stringify(await deadLetters()) + api.text;
-    expect(said).not.toContain(SECRET);
-    expect(said).not.toContain('part-of-the-address');
+    const allOutput = JSON.stringify(await deadLetters()) + api.text;
+    expect(allOutput).not.toContain(SECRET);
+    expect(allOutput).not.toContain('part-of-the-address');
     expect(api.log.filter(({ level }) => level === 'error')).toEqual([]);
   });
 });

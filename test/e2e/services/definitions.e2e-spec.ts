@@ -132,9 +132,13 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
     await inStore(async (cluster) => {
       const { definition: found } = (await readClusterDefinition(cluster))!;
       const forged = { name: CLUSTER, ...definition(foreign) };
-      const sealed = { ...(found as object), ...buildSignedEnvelope(cluster.ring, CLUSTER, forged) };
-      await writeClusterDefinition(cluster, CLUSTER, { definition: sealed }, new Date());
-      await system.redis.client.hset(registry(), `main/${CLUSTER}`, JSON.stringify({ version: 9, sealed }));
+      const envelope = { ...(found as object), ...buildSignedEnvelope(cluster.ring, CLUSTER, forged) };
+      await writeClusterDefinition(cluster, CLUSTER, { definition: envelope }, new Date());
+      await system.redis.client.hset(
+        registry(),
+        `main/${CLUSTER}`,
+        JSON.stringify({ version: 9, sealed: envelope }),
+      );
     });
     const reason = await tryBackup();
     expect(reason).toContain('[cluster.unknown]');

@@ -31,13 +31,13 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
   let etcd: EtcdCluster;
   let port: number;
   let running: ChildProcess | undefined;
-  let said = '';
+  let output = '';
   const reaper = startReaper('');
   const state = (name = ''): string => path.join(folder, 'etcd-kloset-data', name);
 
   /** Starts the process as `npm start` does, in the test's temporary folder. */
   async function start(...options: readonly string[]): Promise<ApiAddress> {
-    said = '';
+    output = '';
     const child = spawn(
       process.execPath,
       [
@@ -59,14 +59,14 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
     );
     running = child;
     reaper.watch(child.pid!);
-    child.stderr.setEncoding('utf8').on('data', (piece: string) => (said += piece));
-    while (!said.includes('etcd-kloset is running')) {
+    child.stderr.setEncoding('utf8').on('data', (piece: string) => (output += piece));
+    while (!output.includes('etcd-kloset is running')) {
       // Wait for stderr to close rather than for the exit code, because the last output can arrive later.
-      if (child.stderr.closed) throw new Error(`The process exited: ${said}`);
+      if (child.stderr.closed) throw new Error(`The process exited: ${output}`);
       await sleep(20);
     }
     return {
-      apiUrl: /API +(\S+)\/v1/.exec(said)![1]!,
+      apiUrl: /API +(\S+)\/v1/.exec(output)![1]!,
       apiKey: readFileSync(state('api-key'), 'utf8').trim(),
     };
   }
@@ -101,8 +101,8 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
 
   it('backs up a cluster and serves the snapshot to a client that has only the URL and the API key', async () => {
     const api = await start();
-    expect(said).toContain(api.apiKey);
-    expect(said).toContain('KEEP A COPY OF IT');
+    expect(output).toContain(api.apiKey);
+    expect(output).toContain('KEEP A COPY OF IT');
     for (const name of ['api-key', 'identity.txt', 'writer.key']) {
       expect(statSync(state(name)).mode & 0o777).toBe(0o600);
     }
@@ -171,7 +171,7 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
     while (isAlive(pid)) await sleep(20);
     const api = await start();
     // The API key is printed only on the first start.
-    expect(said).not.toContain(api.apiKey);
+    expect(output).not.toContain(api.apiKey);
     const jobs = await bodyOf(clientOf(api).GET('/v1/jobs'));
     expect(jobs.items).toMatchObject([{ state: 'committed' }, { state: 'committed' }]);
     expect(await backupThroughApi(api, 'mine')).toMatchObject({ proof: 'proven', rows: { new: 0 } });
@@ -181,10 +181,10 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
 
   it('refuses a second instance on the same folder, and shuts down cleanly together with Redis', async () => {
     const first = running!;
-    const own = said;
+    const own = output;
     await expect(start()).rejects.toThrow(/is in use by another etcd-kloset, process \d+/);
     running = first;
-    said = own;
+    output = own;
     const pid = redisPid();
     expect(await end('SIGINT')).toBe(0);
     expect(isAlive(pid)).toBe(false);

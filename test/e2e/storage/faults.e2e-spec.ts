@@ -126,19 +126,19 @@ async function makeStore(url: string, env: NodeJS.ProcessEnv = {}) {
 }
 type TestStore = Awaited<ReturnType<typeof makeStore>>;
 
-function expectFailure({ code, stdout, stderr }: CommandResult, says: RegExp): void {
+function expectFailure({ code, stdout, stderr }: CommandResult, expectedMessage: RegExp): void {
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-  expect(stderr).toMatch(says);
+  expect(stderr).toMatch(expectedMessage);
   expect(stderr).not.toMatch(/^\s+at /m);
 }
 
 /** Waits until the command announces a retry or exits. */
 async function waitForRetry({ process: { stderr }, result }: RunningCommand): Promise<void> {
   const noticed = new Promise<void>((resolve) => {
-    let said = '';
+    let output = '';
     stderr!.on('data', (data: Buffer) => {
-      said += data.toString();
-      if (/Trying again/.test(said)) resolve();
+      output += data.toString();
+      if (/Trying again/.test(output)) resolve();
     });
   });
   await Promise.race([noticed, result]);
@@ -278,10 +278,10 @@ await describeWith(requireMinio(), 'a store on S3', (program) => {
 function failEachFirstTry(met: Set<string>): HttpPlan {
   const faults: HttpFault[] = [SLOW_DOWN, INTERNAL_ERROR, { kind: 'lose-answer' }];
   const made = new Set<string>();
-  const turns = new Map<string, number>();
+  const requestCounts = new Map<string, number>();
   const nextFault = (method: string): HttpFault => {
-    const turn = turns.get(method) ?? 0;
-    turns.set(method, turn + 1);
+    const turn = requestCounts.get(method) ?? 0;
+    requestCounts.set(method, turn + 1);
     return faults[turn % faults.length]!;
   };
   return (request) => {

@@ -41,11 +41,11 @@ export async function putMismatchingSegment({ cluster, summary }: OpenedSnapshot
   const bytes = Buffer.alloc(REVISION_KEY_SIZE);
   writeRevisionKey(bytes, 0, summary.revision, 0, false);
   const rows = { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) };
-  const stretch = {
+  const segment = {
     etcdCluster: summary.etcd.clusterId!,
     after: summary.revision - 1,
     to: summary.revision,
     times: [],
   };
-  await putSegment(cluster, stretch, rows, new Date());
+  await putSegment(cluster, segment, rows, new Date());
 }

@@ -4,7 +4,7 @@ import { EncryptJWT, jwtDecrypt, type JWTPayload } from 'jose';
 /** Encrypted and authenticated tokens for cookies. The browser can neither read nor change them. */
 export interface Tokens {
   /** @param endsAt in milliseconds */
-  seal(content: JWTPayload, endsAt: number): Promise<string>;
+  encrypt(content: JWTPayload, endsAt: number): Promise<string>;
   /** Decrypts a token. Undefined if it has expired or was not issued with the same key. */
   open(token: string): Promise<JWTPayload | undefined>;
 }
@@ -20,7 +20,7 @@ export function createTokenCipher(signing: KeyObject | undefined, purpose: strin
   const secret = signing?.export({ format: 'der', type: 'pkcs8' }) ?? randomBytes(32);
   const key = new Uint8Array(hkdfSync('sha256', secret, '', `etcd-kloset ${purpose} v1`, 32));
   return {
-    seal: (content, endsAt) =>
+    encrypt: (content, endsAt) =>
       new EncryptJWT(content)
         .setProtectedHeader(ENCRYPTION)
         .setExpirationTime(Math.floor(endsAt / 1000))

@@ -73,7 +73,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
         code_challenge: createHash('sha256').update(verifier).digest('base64url'),
         code_challenge_method: 'S256',
       });
-      const signInToken = await tokens.seal({ state, nonce, verifier, back }, Date.now() + SIGN_IN_MS);
+      const signInToken = await tokens.encrypt({ state, nonce, verifier, back }, Date.now() + SIGN_IN_MS);
       return { url: url.href, begun: signInToken };
     },
     async finish(signInToken, search) {

@@ -70,10 +70,10 @@ export class SessionsService {
     const { sessionLifetime } = this.#boot.config.api;
     const endsAt = Date.now() + sessionLifetime;
     const jti = randomUUID();
-    const token = await this.#tokens.seal({ jti, holder }, endsAt);
+    const token = await this.#tokens.encrypt({ jti, holder }, endsAt);
     if (signOutUrl !== undefined && this.#redisMonitor.isAvailable()) {
       // The URL holds the ID token, which can be too large for a cookie. Without Redis, signing out ends only our session.
-      const encrypted = await this.#signOutTokens.seal({ jti, signOutUrl }, endsAt);
+      const encrypted = await this.#signOutTokens.encrypt({ jti, signOutUrl }, endsAt);
       await this.#redis.client
         .set(names.signOut(this.#redis.prefix, jti), encrypted, 'PX', sessionLifetime)
         .catch(() => undefined);

@@ -101,7 +101,7 @@ export function optionalTime() {
 }
 
 /** The response header of a request for a point in time. */
-export const momentHeaders = {
+export const restorePointHeaders = {
   'X-Kloset-Moment': {
     description:
       'Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time.',

@@ -68,7 +68,7 @@ function chooseRetainedIds(
     const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
     return { id, time, arrived: time, worth: rankCompleteSnapshot({ proof, insteadOf }) };
   });
-  const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter(
+  const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastVerified?.id].filter(
     (id) => id !== undefined,
   );
   return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...alwaysKeptIds]);

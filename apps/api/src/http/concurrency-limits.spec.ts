@@ -21,19 +21,19 @@ describe('a slot pool', () => {
   it('hands released slots to waiting requests in order', async () => {
     const places = createSlotPool(1);
     const first = await places.take(full);
-    expect(first.wanted.aborted).toBe(false);
+    expect(first.releaseRequest.aborted).toBe(false);
     const order: string[] = [];
     const second = places.take(full).then((place) => {
       order.push('second');
       return place;
     });
     const third = places.take(full).then(() => order.push('third'));
-    expect(first.wanted.aborted).toBe(true);
+    expect(first.releaseRequest.aborted).toBe(true);
     first.free();
     first.free();
     const place = await second;
     // Another request is already waiting.
-    expect(place.wanted.aborted).toBe(true);
+    expect(place.releaseRequest.aborted).toBe(true);
     expect(order).toEqual(['second']);
     place.free();
     await third;
@@ -57,6 +57,6 @@ describe('a slot pool', () => {
     await expect(waiting).rejects.toThrow('gone');
     await expect(places.take(full, gone.signal)).rejects.toThrow('gone');
     const next = await places.take(full);
-    expect(next.wanted.aborted).toBe(false);
+    expect(next.releaseRequest.aborted).toBe(false);
   });
 });

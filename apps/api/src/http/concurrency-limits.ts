@@ -23,7 +23,7 @@ export function createRejectingLimiter(maxSlots: number): RejectingLimiter {
 /** A held slot of a concurrency limit. */
 export interface Slot {
   /** Aborted when another request waits for a slot. The holder should then release it early if it can. */
-  readonly wanted: AbortSignal;
+  readonly releaseRequest: AbortSignal;
   /** May be called twice. */
   readonly free: () => void;
 }
@@ -70,7 +70,7 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
       holders.add(releaseRequest);
       if (places.waitingCount > 0) releaseRequest.abort();
       return {
-        wanted: releaseRequest.signal,
+        releaseRequest: releaseRequest.signal,
         free: () => {
           holders.delete(releaseRequest);
           release();

@@ -95,7 +95,7 @@ export class DiffService {
       try {
         for (const { found } of [oldView, now]) await requireThawed(this.boot, found);
         const prefixes = [...new Set([...oldView.view.kubernetes, ...now.view.kubernetes])];
-        const opener = combineDecryptors(await oldView.held.opener(), await now.held.opener());
+        const opener = combineDecryptors(await oldView.cachedView.opener(), await now.cachedView.opener());
         const leftOut = { keys: 0, objects: 0 };
         const toChangeDocument = ({ change, key, place, before: was, after, lookAfter }: Change): Json => {
           const { group = null, resource = null, name = null } = place ?? {};
@@ -160,7 +160,7 @@ export class DiffService {
 
     await this.reader
       .withSnapshot(caller, scope, (now) => {
-        const { from } = revisionRange(now.held.snapshot.summary);
+        const { from } = revisionRange(now.cachedView.snapshot.summary);
         const first = before ?? { ...scope, snapshot: now.found.id, revision: from };
         return this.reader.withSnapshot(caller, first, (oldView) => streamDiff(oldView, now));
       })

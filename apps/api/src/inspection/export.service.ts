@@ -54,14 +54,14 @@ export class ExportService {
     requireSecretAccess(caller, showSecrets);
     const signal = abortOnClose(response);
     await this.reader
-      .withSnapshot(caller, scope, async ({ view, held, found }) => {
+      .withSnapshot(caller, scope, async ({ view, cachedView, found }) => {
         const place = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
-          const opener = await held.opener();
+          const opener = await cachedView.opener();
           const notes = new ExportNotes();
           const readable = showSecrets ? view : withoutSecrets(view, opener, () => notes.secrets++);
-          const attributes = { mode: 0o600, mtime: new Date(held.snapshot.summary.time) };
+          const attributes = { mode: 0o600, mtime: new Date(cachedView.snapshot.summary.time) };
           const keyPrefix = decodeQueryBytes(prefix, base64);
           const isWanted =
             namespace === undefined ? undefined : namespaceKeyFilter(namespace, view.kubernetes);
@@ -89,7 +89,7 @@ export class ExportService {
               const options = {
                 opener,
                 all,
-                types: await readApiServicesAndCrds(held.view, entries),
+                types: await readApiServicesAndCrds(cachedView.view, entries),
                 signal,
               };
               const result = await exportObjects(

@@ -66,18 +66,18 @@ export class KeysService {
     const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, position);
     const resolvedQuery = await this.restorePoints.resolve(caller, pinnedQuery, response);
     return this.reader.withSnapshot(caller, resolvedQuery, async (look) => {
-      const { held, found } = look;
+      const { cachedView, found } = look;
       const view = contains === undefined ? look.view : filterByText(look.view, contains);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       const name = JSON.stringify([caller.name, recursive, contains]);
       const list = { snapshot: found.id, revision: resolvedQuery.revision, limit, position, prefix, name };
       const { items, ...rest } = recursive
         ? mapPage(
-            await readKeyPage<KeyEntry>(held.lists, { ...list, begin: (range) => view.entries(range) }),
+            await readKeyPage<KeyEntry>(cachedView.lists, { ...list, begin: (range) => view.entries(range) }),
             keyDocument,
           )
         : mapPage(
-            await readKeyPage<ListingItem>(held.lists, {
+            await readKeyPage<ListingItem>(cachedView.lists, {
               ...list,
               depthOf: parentPathLength,
               begin: (range) => listFolder(view, range),
@@ -97,7 +97,7 @@ export class KeysService {
   ): Promise<object> {
     const [snapshot, from] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
     return this.reader.withSnapshot(caller, { ...query, snapshot }, async (look) => {
-      const versions = await findKeyVersions(look.view, query, look.held.defined);
+      const versions = await findKeyVersions(look.view, query, look.cachedView.defined);
       const end = from + query.limit;
       return {
         ...toSnapshotLocationFields(look),

@@ -54,8 +54,13 @@ export class ManifestsService {
 
   /** The manifest of one object, as YAML. */
   read(caller: Principal, valueQuery: ValueQuery): Promise<string> {
-    return this.reader.withAuditedValue(caller, valueQuery, async ({ held }, entry, value) =>
-      renderManifest(entry, value, valueQuery.showSecrets, await readApiServicesAndCrds(held.view, [entry])),
+    return this.reader.withAuditedValue(caller, valueQuery, async ({ cachedView }, entry, value) =>
+      renderManifest(
+        entry,
+        value,
+        valueQuery.showSecrets,
+        await readApiServicesAndCrds(cachedView.view, [entry]),
+      ),
     );
   }
 
@@ -101,11 +106,11 @@ export class ManifestsService {
     let revision = 0;
     let cluster = '';
     for (const { keys, deleted = false, ...scope } of sources) {
-      await this.reader.withSnapshot(caller, scope, async ({ view, held, found }) => {
+      await this.reader.withSnapshot(caller, scope, async ({ view, cachedView, found }) => {
         const place = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
-          const opener = await held.opener();
+          const opener = await cachedView.opener();
           const entries = await (deleted ? findDeletedEntries : findEntries)(view, keys, budget);
           const outcomes = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
           const readable = showSecrets
@@ -115,7 +120,7 @@ export class ManifestsService {
             opener,
             all,
             recreate,
-            types: await readApiServicesAndCrds(held.view, entries),
+            types: await readApiServicesAndCrds(cachedView.view, entries),
             signal,
           };
           const { madeAgain } = await exportObjects(readable, entries, options, (file) => {

@@ -49,7 +49,7 @@ export async function sendSpooledResponse(
 async function* spoolIncrementally(
   parts: AsyncIterable<Uint8Array>,
   { spool, spoolFolder }: Spool,
-  { wanted, free }: Slot,
+  { releaseRequest, free }: Slot,
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
   for (;;) {
@@ -70,7 +70,7 @@ async function* spoolIncrementally(
       { size: AHEAD_BYTES, parts: takeReservedParts() },
       {
         folder: spoolFolder,
-        wanted,
+        releaseRequest,
         reserve: () => {
           const first = spool.reserve(AHEAD_BYTES);
           if (first === undefined) return undefined;

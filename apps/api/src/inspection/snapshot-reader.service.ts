@@ -36,7 +36,7 @@ export interface ViewQuery extends SnapshotScope {
 /** A snapshot that was opened for a caller. */
 export interface OpenedView {
   readonly found: FoundSnapshot;
-  readonly held: CachedView;
+  readonly cachedView: CachedView;
   /** Restricted to the keys that the caller may see. */
   readonly view: KeyView;
 }
@@ -70,7 +70,7 @@ export class SnapshotReaderService {
       if (snapshot === LATEST) await requireUnambiguousName(cachedView.snapshot);
       return await work({
         found: foundSnapshot,
-        held: cachedView,
+        cachedView,
         view: restrictView(caller, cachedView.view),
       });
     } catch (error) {
@@ -93,15 +93,15 @@ export class SnapshotReaderService {
   ): Promise<Result> {
     requireSecretAccess(caller, showSecrets);
     const readValue = async (look: OpenedView): Promise<Result> => {
-      const { view, held, found } = look;
-      const versions = await findKeyVersions(view, scope, held.defined);
+      const { view, cachedView, found } = look;
+      const versions = await findKeyVersions(view, scope, cachedView.defined);
       const entry = findVersionAtRevision(
         versions,
-        held.snapshot.summary,
+        cachedView.snapshot.summary,
         revision ?? view.revision,
         view.revision,
       );
-      const opener = await held.opener();
+      const opener = await cachedView.opener();
       const { free } = await this.readLimits.lookups.take(tooManyReadsError);
       let value: DecodedValue | undefined;
       try {

@@ -35,7 +35,7 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
       sample(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
     ),
     // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
-    metrics.backupObjective.observe(sample(({ backups, policy }) => backups && toSeconds(policy.rpoMs))),
+    metrics.backupRpo.observe(sample(({ backups, policy }) => backups && toSeconds(policy.rpoMs))),
     metrics.objectiveMet.observe(
       sample(
         ({ name, backups, policy: { rpoMs } }, list) => backups && rpoMs && getRpoState(list, name) === 'ok',
@@ -45,7 +45,7 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
     metrics.clusterRestorable.observe(
       sample(({ name, backups }, list) => backups?.latest && isRestorable(list, name)),
     ),
-    metrics.followedBehind.observe(
+    metrics.changeLogLag.observe(
       sample(({ follower }) => {
         const since = [follower?.storedUntil, follower?.enabledAt]
           .filter((time) => time !== undefined)
@@ -54,7 +54,7 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
         return since === undefined ? undefined : Math.max(0, secondsSince(since));
       }),
     ),
-    metrics.followedBehindLimit.observe(sample(({ follower }) => toSeconds(follower?.maxLagMs))),
+    metrics.changeLogLagLimit.observe(sample(({ follower }) => toSeconds(follower?.maxLagMs))),
     metrics.snapshotMismatch.observe(async () =>
       (await sample(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()).map(
         ({ value, labels }) => ({

@@ -165,7 +165,7 @@ function observeMaintenance(
     metrics.drillPassed.observe(createDrillSampler(({ passed }) => Number(passed))),
     metrics.drillRecovery.observe(createDrillSampler(({ recoveryMs }) => recoveryMs && recoveryMs / 1000)),
     metrics.checkTime.observe(createCheckSampler(({ at }) => Date.parse(at) / 1000)),
-    metrics.checkSound.observe(createCheckSampler(({ problems }) => Number(problems === 0))),
+    metrics.checkIntact.observe(createCheckSampler(({ problems }) => Number(problems === 0))),
     metrics.massDeletionTime.observe(() =>
       collectStoreSamples(({ massDeletions }, store) =>
         Array.from(massDeletions.values(), ({ cluster, until }) => ({

@@ -151,7 +151,7 @@ export class ClusterEvidenceService {
           : runs && {
               storedUntil: runs.followed.get(name)?.until,
               maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
-              enabledAt: record?.followedSince,
+              enabledAt: record?.continuousSince,
             },
       massDeletions: acknowledged && deletions,
       acknowledged,

@@ -6,7 +6,7 @@ export interface ClusterRecord {
   /** When the cluster was registered or first seen (RFC 3339). */
   readonly registeredAt: string;
   /** When its continuous backup was enabled (RFC 3339). */
-  readonly followedSince: string;
+  readonly continuousSince: string;
   /** The newest snapshot that the name had when the cluster was registered. */
   readonly inheritedSnapshot: string | undefined;
 }
@@ -23,11 +23,11 @@ export async function readClusterRecord(
 ): Promise<ClusterRecord> {
   const batch = client.pipeline();
   for (const hash of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED]) batch.hget(keys.schedule(prefix, hash), name);
-  const [firstSeen, followedSince, inherited] = (await unwrapReplies(batch.exec())) as (string | null)[];
+  const [firstSeen, continuousSince, inherited] = (await unwrapReplies(batch.exec())) as (string | null)[];
   const toTime = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
   return {
     registeredAt: toTime(firstSeen),
-    followedSince: toTime(followedSince),
+    continuousSince: toTime(continuousSince),
     inheritedSnapshot: inherited ?? undefined,
   };
 }

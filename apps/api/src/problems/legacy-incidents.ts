@@ -1,7 +1,7 @@
 /* Takes over the alerts that release 0.2 opened, so that an upgrade neither repeats them nor leaves them open. */
 import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/catalog';
 import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { buildDedupKey, listCurrentIncidents, type Round, type ToldIncident } from '@etcd-kloset/notify';
+import { buildDedupKey, listCurrentIncidents, type Round, type NotifiedIncident } from '@etcd-kloset/notify';
 import { type SharedState } from './shared-state.ts';
 
 /** Release 0.2 never resolved alerts of these types, so operators closed them by hand. */
@@ -55,7 +55,7 @@ export async function adoptLegacyIncidents(
   return true;
 }
 
-function isSameProblem(alert: string, { data: { code, store, clusters } }: ToldIncident): boolean {
+function isSameProblem(alert: string, { data: { code, store, clusters } }: NotifiedIncident): boolean {
   const [type = '', alertStore, ...rest] = alert.split('/');
   const isAboutStore = type.startsWith('store.') || type.startsWith('copy.');
   const isInPlace = isAboutStore ? alertStore === store : clusters.includes(rest.join('/'));
@@ -63,7 +63,7 @@ function isSameProblem(alert: string, { data: { code, store, clusters } }: ToldI
 }
 
 /** An incident that matches no problem, so that the next round resolves it. */
-function describeEndedAlert(alert: string, since: string): ToldIncident['data'] {
+function describeEndedAlert(alert: string, since: string): NotifiedIncident['data'] {
   const [code = ''] = alert.split('/');
   return {
     problem: alert,

@@ -100,7 +100,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
       const follower = {
         storedUntil: storedUntil === undefined ? undefined : minute(storedUntil).toISOString(),
         maxLagMs: computeLagThresholdSeconds(followSeconds ?? 0) * 1000,
-        enabledAt: (await readClusterRecord(redis, 'prod', minute(now))).followedSince,
+        enabledAt: (await readClusterRecord(redis, 'prod', minute(now))).continuousSince,
       };
       return emitAt(minute(now), {
         ...backedUp('prod', minute(now)),

@@ -135,7 +135,7 @@ export class DownloadService {
       else {
         const parts = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
-          wanted: place.wanted,
+          releaseRequest: place.releaseRequest,
           reserve: (bytes) => this.readLimits.spool.reserve(bytes),
           onSpooled: () => void snapshotStream.close().then(place.free, place.free),
         });

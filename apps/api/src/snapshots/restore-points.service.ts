@@ -163,7 +163,7 @@ export class RestorePointsService {
     caller: Principal,
     clusterName: string,
     query: InputOf<typeof routes.listMoments>['query'],
-  ): Promise<z.infer<typeof routes.momentsPage>> {
+  ): Promise<z.infer<typeof routes.restorePointsPage>> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { ...query, cluster: clusterName });
     const { ranges, warnings } = await this.readCatalog({ cluster, store });
     const items = ranges.map((range) => ({

@@ -34,7 +34,7 @@ export class SnapshotsController {
   async listRestorePoints(
     @Input() { params, query }: InputOf<typeof routes.listMoments>,
     @Caller() caller: Principal,
-  ): Promise<Answer<z.infer<typeof routes.momentsPage>>> {
+  ): Promise<Answer<z.infer<typeof routes.restorePointsPage>>> {
     return ok(await this.restorePoints.list(caller, params.cluster, query));
   }
 

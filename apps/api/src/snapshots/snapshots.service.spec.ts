@@ -25,7 +25,7 @@ const part = fc
   .map(({ store, cluster, times }): IndexedCluster => ({
     store,
     folder: cluster,
-    held: { cluster, ids: [...new Set(times.map(idAt))].sort(), newest: new Map() },
+    snapshots: { cluster, ids: [...new Set(times.map(idAt))].sort(), newest: new Map() },
   }));
 const parts = fc.uniqueArray(part, { selector: ({ store, folder }) => `${store} ${folder}` });
 const bound = fc.option(time, { nil: undefined });
@@ -35,7 +35,7 @@ describe('mergeNewestFirst', () => {
     fc.assert(
       fc.property(parts, bound, bound, fc.nat(30), (all, since, until, skipped) => {
         const sorted = all
-          .flatMap((each) => each.held.ids.map((id): ListedSnapshot => ({ id, part: each })))
+          .flatMap((each) => each.snapshots.ids.map((id): ListedSnapshot => ({ id, part: each })))
           .filter(({ id }) => since === undefined || timeOfId(id) >= since)
           .filter(({ id }) => until === undefined || timeOfId(id) < until)
           .map(listSortKey)

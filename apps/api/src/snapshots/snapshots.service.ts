@@ -101,14 +101,18 @@ export class SnapshotsService {
         .flatMap(({ contents }) => contents.get(folder) ?? []);
     return states
       .flatMap(({ name, contents }) =>
-        Array.from(contents, ([folder, indexedCluster]) => ({ store: name, folder, held: indexedCluster })),
+        Array.from(contents, ([folder, indexedCluster]) => ({
+          store: name,
+          folder,
+          snapshots: indexedCluster,
+        })),
       )
       .filter(
-        ({ held }) =>
-          (cluster === undefined || held.cluster === cluster) &&
-          this.clusterAccess.maySee(principal, held.cluster),
+        ({ snapshots }) =>
+          (cluster === undefined || snapshots.cluster === cluster) &&
+          this.clusterAccess.maySee(principal, snapshots.cluster),
       )
-      .map((part) => ({ ...part, originals: listOriginalCopies(part.store, part.folder, part.held) }));
+      .map((part) => ({ ...part, originals: listOriginalCopies(part.store, part.folder, part.snapshots) }));
   }
 }
 
@@ -160,7 +164,7 @@ async function readPage(
       last = batch[at];
     }
     if (batch.length < atOnce) return { items };
-    recordsRead += batch.filter(({ id, part }) => !part.held.newest.has(id)).length;
+    recordsRead += batch.filter(({ id, part }) => !part.snapshots.newest.has(id)).length;
   }
   return { items, next: encodeCursor(listSortKey(last!)) };
 }
@@ -177,12 +181,13 @@ function takeUpTo<Item>(items: Iterator<Item>, maxItems: number): Item[] {
 
 async function loadSnapshotView(
   { stores }: Pick<Boot, 'stores'>,
-  { id, part: { store, folder, held } }: ListedSnapshot,
+  { id, part: { store, folder, snapshots } }: ListedSnapshot,
 ): Promise<SnapshotView | undefined> {
   const readView = async (): Promise<SnapshotView | undefined> =>
     readSnapshotView(await stores.open(store, 'read'), folder, id);
   return (
-    held.newest.get(id) ?? (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)))
+    snapshots.newest.get(id) ??
+    (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)))
   );
 }
 
@@ -190,7 +195,7 @@ async function loadSnapshotView(
 export interface IndexedCluster {
   readonly store: string;
   readonly folder: string;
-  readonly held: Pick<ClusterSnapshots, 'cluster' | 'ids' | 'newest'>;
+  readonly snapshots: Pick<ClusterSnapshots, 'cluster' | 'ids' | 'newest'>;
   /** The same cluster in the stores that replicate to this one. Their snapshots are listed there instead. */
   readonly originals?: readonly ClusterSnapshots[];
 }
@@ -208,8 +213,8 @@ interface Between {
 }
 
 /** The sort key of a list. Ids begin with the time, and the store separates copies of one snapshot. */
-export function listSortKey({ id, part: { store, held } }: ListedSnapshot): string {
-  return `${id} ${store} ${held.cluster}`;
+export function listSortKey({ id, part: { store, snapshots } }: ListedSnapshot): string {
+  return `${id} ${store} ${snapshots.cluster}`;
 }
 
 /**
@@ -221,7 +226,7 @@ export function* mergeNewestFirst(
 ): Generator<ListedSnapshot> {
   const fronts = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
   const advanceCursor = (front: (typeof fronts)[number]): void => {
-    const id = front.to > front.from ? front.part.held.ids[--front.to]! : undefined;
+    const id = front.to > front.from ? front.part.snapshots.ids[--front.to]! : undefined;
     front.key = id === undefined ? '' : listSortKey({ id, part: front.part });
   };
   fronts.forEach(advanceCursor);
@@ -229,7 +234,7 @@ export function* mergeNewestFirst(
     const front = fronts.reduce((first, each) => (each.key > first.key ? each : first));
     if (front.key === '') return;
     const { part } = front;
-    const id = part.held.ids[front.to]!;
+    const id = part.snapshots.ids[front.to]!;
     if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
       yield { id, part };
     advanceCursor(front);
@@ -237,7 +242,7 @@ export function* mergeNewestFirst(
 }
 
 function findIdRange(part: IndexedCluster, { since, until, after }: Between): { from: number; to: number } {
-  const { ids } = part.held;
+  const { ids } = part.snapshots;
   const isBeforeSince = (id: string): boolean => since !== undefined && timeOfId(id) < since;
   const isBeforeUpperBound = (id: string): boolean =>
     (until === undefined || timeOfId(id) < until) &&

@@ -63,14 +63,17 @@ export async function scanFolder(
   const ids = [...knownOlderIds, ...arrivalTimes.keys()];
   const newest = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
   const [first] = newest.values();
-  const lastProven = [before?.lastProven, ...newest.values()].findLast((view) => view?.proof === 'proven');
+  const lastVerified = [before?.lastVerified, ...newest.values()].findLast(
+    (view) => view?.proof === 'proven',
+  );
   return {
     // Without a readable record the folder serves as the name, as in the CLI.
     cluster: first?.cluster ?? folder,
     ids,
     newest,
     latest: await resolveLatestView(openedStore, folder, { ids, newest }),
-    lastProven: lastProven !== undefined && includesSorted(ids, lastProven.id) ? lastProven : undefined,
+    lastVerified:
+      lastVerified !== undefined && includesSorted(ids, lastVerified.id) ? lastVerified : undefined,
     arrived: new Map([...arrivalTimes].filter(([id]) => newest.has(id))),
     scanStartedAt,
     listedAt: knownOlderIds.length === 0 ? scanStartedAt : before!.listedAt,
@@ -110,10 +113,12 @@ export async function indexReportedSnapshot(
     const arrivalTimes = new Map(
       [...before.arrived, [snapshot, at] as const].filter(([id]) => newest.has(id)),
     );
-    const lastProven = [before.lastProven, ...newest.values()].findLast((each) => each?.proof === 'proven');
+    const lastVerified = [before.lastVerified, ...newest.values()].findLast(
+      (each) => each?.proof === 'proven',
+    );
     // Start over if the folder's state changed during the await.
     if (getCurrentScan() !== before) continue;
-    keep({ ...before, ids, newest, latest, arrived: arrivalTimes, lastProven });
+    keep({ ...before, ids, newest, latest, arrived: arrivalTimes, lastVerified });
     return true;
   }
 }

@@ -13,7 +13,7 @@ import {
   type StoreContents,
   type StoreState,
   unreadableIds,
-  mergeScans,
+  applyFolderScans,
   withOlderSnapshots,
 } from './store-state.ts';
 import { summarizeOlderSnapshots } from './summarize-older-snapshots.ts';
@@ -85,7 +85,7 @@ export class StoreIndexService {
     );
     if (scan.ids.length === 0) return;
     this.#update(name, {
-      contents: mergeScans(this.#states.get(name)!.contents, new Map([[folder, scan]])),
+      contents: applyFolderScans(this.#states.get(name)!.contents, new Map([[folder, scan]])),
     });
   }
 
@@ -233,7 +233,7 @@ export class StoreIndexService {
           ]),
         ),
       );
-      const contents = mergeScans(this.#states.get(name)!.contents, found, startedAt);
+      const contents = applyFolderScans(this.#states.get(name)!.contents, found, startedAt);
       const at = new Date();
       const { id, storage } = openedStore.store;
       return this.#update(name, {
@@ -258,7 +258,7 @@ export class StoreIndexService {
       scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], signal),
     );
     const newScans = new Map(scans.map((look, at) => [folders[at]!, look]));
-    const now = mergeScans(this.#states.get(name)!.contents, newScans);
+    const now = applyFolderScans(this.#states.get(name)!.contents, newScans);
     this.#update(name, { contents: new Map([...now].filter(([, { ids }]) => ids.length > 0)) });
   }
 

@@ -20,7 +20,7 @@ export interface FolderScan {
   /** When the newest records arrived, by the store's clock. */
   readonly arrived: ReadonlyMap<string, Date>;
   /** The last verified snapshot that was seen, even if it is no longer among the newest. */
-  readonly lastProven: SnapshotView | undefined;
+  readonly lastVerified: SnapshotView | undefined;
   /** When this scan began, by `performance.now()`. `listedAt` is the same for the last complete listing. */
   readonly scanStartedAt: number;
   readonly listedAt: number;
@@ -141,7 +141,7 @@ function findFolder(contents: StoreContents, name: string): string | undefined {
  * @param startedAt the start of a scan of all folders; folders that it did not find are removed, unless they were
  * scanned later
  */
-export function mergeScans(
+export function applyFolderScans(
   contents: StoreContents,
   newScans: ReadonlyMap<string, FolderScan>,
   startedAt = -Infinity,
@@ -254,10 +254,10 @@ export function findNewestImport(
 
 /** @param incomplete ids of those that cannot be restored */
 export function findNewestVerified(
-  { newest, latest, older, lastProven }: ClusterSnapshots,
+  { newest, latest, older, lastVerified }: ClusterSnapshots,
   incomplete: ReadonlySet<string> | undefined,
 ): SnapshotView | undefined {
-  const counting = [older?.newestProven, lastProven, ...newest.values()].filter(
+  const counting = [older?.newestProven, lastVerified, ...newest.values()].filter(
     (view) => view?.proof === 'proven' && incomplete?.has(view.id) !== true,
   );
   // A snapshot dated after the latest has a wrong date, and must not hide that backups have stopped.

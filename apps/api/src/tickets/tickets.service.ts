@@ -63,7 +63,7 @@ export class TicketsService {
     );
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#tokens.seal({ ...content, users }, expiresAt),
+      ticket: await this.#tokens.encrypt({ ...content, users }, expiresAt),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }

@@ -31,7 +31,7 @@ import {
 } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { RedisServer } from '@etcd-kloset/testing';
-import { type SealContext, createSharedThreadPool, type SharedThreads } from '../seal-chunk.ts';
+import { type EncryptionContext, createSharedThreadPool, type SharedThreads } from '../encrypt-chunk.ts';
 
 const MIB = 1024 * 1024;
 const log = createLogger({ service: 'test', level: 'error' });
@@ -94,7 +94,7 @@ export class ChunkWorkerFixture {
     });
   }
 
-  get context(): SealContext {
+  get context(): EncryptionContext {
     const { redis, stores, telemetry } = this.parts;
     const { queues, staging, threads } = this;
     const { metrics } = telemetry;

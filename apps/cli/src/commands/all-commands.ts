@@ -20,7 +20,7 @@ import { find } from './find.ts';
 import { get } from './get.ts';
 import { log } from './key-history.ts';
 import { ls } from './ls.ts';
-import { moments } from './restore-points.ts';
+import { restorePoints } from './restore-points.ts';
 import { recover, recoverAgent } from './recover.ts';
 import { repair } from './repair.ts';
 import { restore } from './restore.ts';
@@ -35,7 +35,7 @@ import { writeBack } from './write-back.ts';
 /** The commands that the help lists, by section and in display order. */
 export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>> = {
   'Back up and restore': [setup, init, backup, follow, importCommand, restore, recover, writeBack, drill],
-  'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, moments],
+  'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, restorePoints],
   'Maintain the store': [
     ...[status, check, repair, copy, forget, prune, pin],
     ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
@@ -58,7 +58,7 @@ export const allCommands: readonly CommandDefinition[] = [
   restoreJob,
   unpin,
   stats,
-  defineDeprecatedAlias('moments', moments),
+  defineDeprecatedAlias('moments', restorePoints),
   defineDeprecatedAlias('keys keeper', keysMaintenance),
   defineDeprecatedAlias('config check', configCheck),
   defineDeprecatedAlias('api-key', apiKey),

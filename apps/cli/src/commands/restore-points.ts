@@ -25,7 +25,7 @@ export const restorePointsOptions = {
   ...outputOptions,
 } as const;
 
-export const moments = defineCommand({
+export const restorePoints = defineCommand({
   name: 'restore-points',
   about: 'list the revisions and times that can be restored',
   details: `A snapshot contains every revision since etcd's last compaction, which in Kubernetes is five to

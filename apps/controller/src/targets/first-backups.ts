@@ -23,7 +23,7 @@ export class FirstBackups {
    * Returns the first verified snapshot that is known to belong to this resource. The status preserves it
    * across restarts.
    */
-  async findProven(
+  async findVerified(
     target: BackupTarget,
     view: ClusterView | undefined,
   ): Promise<TargetStatus['firstBackup']> {

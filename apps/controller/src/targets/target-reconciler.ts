@@ -208,7 +208,7 @@ export class TargetReconciler {
     const probe = view && this.#probes.last(view);
     let firstBackup: TargetStatus['firstBackup'];
     try {
-      firstBackup = await this.#firstBackups.findProven(target, view);
+      firstBackup = await this.#firstBackups.findVerified(target, view);
       if (firstBackup === undefined && problem === undefined && canBackUp(probe))
         await this.#firstBackups.request(target, view!);
     } catch (error) {

@@ -66,12 +66,12 @@ export async function readKeyHistory(
     if (next !== undefined && !mayLackVersions(since, next)) return [];
     const versions = await changeLog.versions(key, since.summary, next?.summary, signal);
     for (const { source } of versions) sizes.set(source, changeLog.chunkSize(source)!);
-    const knownRevisions = new Set(next?.held.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
+    const knownRevisions = new Set(next?.versions.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
     return versions.filter(({ modRevision, sub }) => !knownRevisions.has(`${modRevision} ${sub}`));
   };
   const addEndOfTimeline = async (state: State | undefined): Promise<void> => {
     const laterVersions = state === undefined ? [] : await readChangeLogVersions(state, undefined);
-    if (laterVersions.length > 0) await events.add(state!.held, state!.summary, laterVersions);
+    if (laterVersions.length > 0) await events.add(state!.versions, state!.summary, laterVersions);
   };
   let last: State | undefined;
   const opaque: string[] = [];
@@ -98,7 +98,7 @@ export async function readKeyHistory(
       .sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
     // The key may have been among the rows that this snapshot lost, so its absence does not imply a deletion.
     if (loss !== undefined && snapshotVersions.length === 0) continue;
-    const now = { held: snapshotVersions, summary };
+    const now = { versions: snapshotVersions, summary };
     const previous = last !== undefined && changeLog.isSameTimeline(last.summary, summary) ? last : undefined;
     if (previous === undefined) await addEndOfTimeline(last);
     await events.add(snapshotVersions, summary, previous && (await readChangeLogVersions(previous, now)));
@@ -143,7 +143,7 @@ interface Ranked {
 
 /** The versions of the key that one snapshot contains. */
 interface State {
-  readonly held: readonly RowEntry[];
+  readonly versions: readonly RowEntry[];
   readonly summary: SnapshotSummary;
 }
 
@@ -151,10 +151,10 @@ interface State {
  * Whether the later snapshot may lack versions written between the two, judging by etcd's version counter.
  */
 function mayLackVersions(before: State, now: State): boolean {
-  const last = before.held.at(-1);
+  const last = before.versions.at(-1);
   if (last === undefined || last.isDeleted) return true;
-  const next = now.held.find(({ modRevision }) => modRevision > before.summary.revision);
-  if (next === undefined) return now.held.at(-1)?.modRevision !== last.modRevision;
+  const next = now.versions.find(({ modRevision }) => modRevision > before.summary.revision);
+  if (next === undefined) return now.versions.at(-1)?.modRevision !== last.modRevision;
   return next.createRevision !== last.createRevision || next.version !== last.version + 1;
 }
 

@@ -301,7 +301,7 @@ export async function findSnapshot(
         'snapshot.ambiguous',
         `${where} holds snapshots of ${holders.size} clusters, so "latest" is ambiguous`,
         {
-          advice: `Name the cluster with --cluster: ${await formatClusterNames(store, ring, holders)}.`,
+          advice: `Name the cluster with --cluster: ${await readClusterNamesAsText(store, ring, holders)}.`,
         },
       );
     }
@@ -415,7 +415,11 @@ async function findDeletedSnapshot(
   return undefined;
 }
 
-async function formatClusterNames(store: Store, ring: KeyRing, ids: ReadonlySet<string>): Promise<string> {
+async function readClusterNamesAsText(
+  store: Store,
+  ring: KeyRing,
+  ids: ReadonlySet<string>,
+): Promise<string> {
   const namedClusters = (await listClusters(store, ring)).filter(({ cluster }) => ids.has(cluster.id));
   return namedClusters.map(({ name }) => name).join(', ');
 }

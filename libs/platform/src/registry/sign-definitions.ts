@@ -44,7 +44,7 @@ export interface UnsignedDefinition {
   /** RFC 3339. */
   readonly created: string;
   readonly reach: z.infer<typeof reviewedFieldsSchema>;
-  readonly sealed: unknown;
+  readonly rawEnvelope: unknown;
 }
 
 /** The unsigned definitions in a store, sorted by name. @param keys the trusted public keys */
@@ -73,7 +73,7 @@ function toUnsignedDefinition(
     return undefined;
   try {
     const { data: reach } = reviewedFieldsSchema.safeParse(verifyAndReadDefinition(ring, name, rawEnvelope));
-    return reach === undefined ? undefined : { name, number, created, reach, sealed: rawEnvelope };
+    return reach === undefined ? undefined : { name, number, created, reach, rawEnvelope };
   } catch (error) {
     // It needs a newer key epoch, so only a holder of that key can sign it.
     if (!(error instanceof KlosetStoreError)) throw error;
@@ -90,7 +90,7 @@ function toUnsignedDefinition(
 export async function signDefinition(
   store: Store,
   ring: KeyRing,
-  { name, number, sealed }: UnsignedDefinition,
+  { name, number, rawEnvelope }: UnsignedDefinition,
   key: KeyObject,
   now: Date,
 ): Promise<number> {
@@ -98,8 +98,8 @@ export async function signDefinition(
     clusterByName(store, ring, name),
     name,
     (next) => ({
-      ...signExistingDefinition(ring, name, sealed, { key, number: next }),
-      payload: readSecretsPayload(sealed),
+      ...signExistingDefinition(ring, name, rawEnvelope, { key, number: next }),
+      payload: readSecretsPayload(rawEnvelope),
     }),
     now,
     number,

@@ -22,22 +22,22 @@ export const METRICS = {
   backupAge: gauge('kloset_backup_age_seconds', ['cluster', 'store'], {
     help: 'Seconds since the newest verified or imported snapshot of the cluster was taken, by any program.',
   }),
-  backupObjective: gauge('kloset_backup_objective_seconds', ['cluster', 'store'], {
+  backupRpo: gauge('kloset_backup_objective_seconds', ['cluster', 'store'], {
     help: 'The recovery point objective (RPO): the maximum age of the newest verified snapshot.',
   }),
   backupWarning: gauge('kloset_backup_warning_seconds', ['cluster', 'store'], {
     help: 'The RPO is at risk once the newest verified snapshot is older than this.',
   }),
-  followedBehind: gauge('kloset_followed_behind_seconds', ['cluster', 'store'], {
+  changeLogLag: gauge('kloset_followed_behind_seconds', ['cluster', 'store'], {
     help: 'The lag of continuous backup: seconds since all changes of the cluster were last stored.',
   }),
-  followedBehindLimit: gauge('kloset_followed_behind_limit_seconds', ['cluster', 'store'], {
+  changeLogLagLimit: gauge('kloset_followed_behind_limit_seconds', ['cluster', 'store'], {
     help: 'The lag at which continuous backup counts as behind: five intervals, and at least five minutes.',
   }),
   massDeletionTime: gauge('kloset_mass_deletion_timestamp_seconds', ['cluster', 'store'], {
     help: 'When the last mass deletion in the cluster ended, in seconds since 1970.',
   }),
-  followedGaps: counter('kloset_followed_gaps_total', ['cluster', 'store'], {
+  changeLogGaps: counter('kloset_followed_gaps_total', ['cluster', 'store'], {
     help: 'Gaps in the change log: missed writes, or writes that differ from what a backup found in etcd.',
   }),
   backups: counter('kloset_backups_total', ['store', 'outcome', 'proof'], {
@@ -87,7 +87,7 @@ export const METRICS = {
   checkTime: gauge('kloset_check_timestamp_seconds', ['cluster', 'store'], {
     help: 'When the last check of the cluster ended, in seconds since 1970.',
   }),
-  checkSound: gauge('kloset_check_sound', ['cluster', 'store'], {
+  checkIntact: gauge('kloset_check_sound', ['cluster', 'store'], {
     help: '1 when the last check of the cluster found no problem, 0 when it did.',
   }),
   retentionStopped: gauge('kloset_retention_stopped', ['cluster', 'store'], {

@@ -161,49 +161,49 @@ async function disableStaticPod(
   member: RecoverableMember,
   manifest: string,
 ): Promise<void> {
-  const { active, detected, held } = resolveManifestPaths(files, member, manifest);
+  const { active, detected, disabled } = resolveManifestPaths(files, member, manifest);
   // A manifest that the operator had already moved away is held too, and later started with the others.
   const from = (await exists(active)) ? active : detected;
-  if (from === held || !(await exists(from))) return;
+  if (from === disabled || !(await exists(from))) return;
   await withManifestMoveError(manifest, async () => {
-    await mkdir(path.dirname(held), { recursive: true, mode: 0o700 });
+    await mkdir(path.dirname(disabled), { recursive: true, mode: 0o700 });
     // Keep a manifest that an earlier recovery held and never released, because a new one had replaced it.
-    if (await exists(held)) await rename(held, `${held}.${new Date().toISOString()}`);
-    await rename(from, held);
+    if (await exists(disabled)) await rename(disabled, `${disabled}.${new Date().toISOString()}`);
+    await rename(from, disabled);
   });
 }
 
 /** Starts a static pod by moving its manifest back into the kubelet's folder. */
 async function enableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
-  const { active, held } = resolveManifestPaths(files, member, manifest);
+  const { active, disabled } = resolveManifestPaths(files, member, manifest);
   // Never overwrite a manifest that the operator has put there in the meantime.
-  if (!(await exists(held)) || (await exists(active))) return;
+  if (!(await exists(disabled)) || (await exists(active))) return;
   await withManifestMoveError(manifest, async () => {
     await mkdir(path.dirname(active), { recursive: true });
-    await rename(held, active);
+    await rename(disabled, active);
   });
 }
 
 /** Returns the path of a manifest while its pod is stopped. */
 export function heldManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
-  return resolveManifestPaths(files, member, manifest).held;
+  return resolveManifestPaths(files, member, manifest).disabled;
 }
 
 /**
  * Returns a manifest's path in the kubelet's folder (`active`), where it was detected (`detected`), and while it is
- * stopped (`held`).
+ * stopped (`disabled`).
  */
 function resolveManifestPaths(
   files: HostFiles,
   { manifestFolder }: RecoverableMember,
   manifest: string,
-): Record<'active' | 'detected' | 'held', string> {
+): Record<'active' | 'detected' | 'disabled', string> {
   const folder = resolveHostPath(files, manifestFolder ?? path.dirname(manifest)).here;
   const name = path.basename(manifest);
   return {
     active: path.join(folder, name),
     detected: resolveHostPath(files, manifest).here,
-    held: path.join(path.dirname(folder), HELD_MANIFESTS_FOLDER, name),
+    disabled: path.join(path.dirname(folder), HELD_MANIFESTS_FOLDER, name),
   };
 }
 

@@ -62,7 +62,7 @@ export class PageScanner {
   #rows = new Uint32Array(1 << 16);
   #overflow = new Uint32Array(1 << 16);
   /** A leaf whose overflow pages have not all arrived. */
-  #openPage: { id: number; pagesLeft: number; overflow: number; start: number; held: Buffer[] } | undefined;
+  #openPage: { id: number; pagesLeft: number; overflow: number; start: number; parts: Buffer[] } | undefined;
 
   constructor(digester: RowDigester, log: RowLog) {
     this.#digester = digester;
@@ -101,12 +101,12 @@ export class PageScanner {
           pagesLeft: header.overflow,
           overflow: header.overflow,
           start: position + at,
-          held: [],
+          parts: [],
         };
         openAt = at;
       }
     }
-    this.#openPage?.held.push(Buffer.from(bytes.subarray(openAt)));
+    this.#openPage?.parts.push(Buffer.from(bytes.subarray(openAt)));
   }
 
   /** Returns the record of a leaf, or undefined if the page was not recorded as a leaf of etcd rows. */
@@ -126,10 +126,10 @@ export class PageScanner {
   }
 
   #finishOpenPage(bytes: Uint8Array, from: number, to: number): void {
-    const { id, overflow, start, held } = this.#openPage!;
+    const { id, overflow, start, parts } = this.#openPage!;
     this.#openPage = undefined;
     const page =
-      held.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...held, bytes.subarray(0, to)]);
+      parts.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...parts, bytes.subarray(0, to)]);
     this.#digestPage(page, id, overflow, start);
   }
 

@@ -99,8 +99,8 @@ export interface PackJob {
 }
 
 /** A packed chunk to turn into an encrypted store object. */
-export interface SealPackedJob {
-  readonly kind: 'seal-packed';
+export interface EncryptPackedJob {
+  readonly kind: 'encrypt-packed';
   readonly bytes: Uint8Array;
   readonly key: Uint8Array;
   readonly aad: Uint8Array;
@@ -110,7 +110,7 @@ export interface SealPackedJob {
 }
 
 export type ThreadJob =
-  ChunkJob | PackJob | SealPackedJob | OpenJob | KeyHashesJob | DigestJob | EndDigestJob;
+  ChunkJob | PackJob | EncryptPackedJob | OpenJob | KeyHashesJob | DigestJob | EndDigestJob;
 
 export type ToThread =
   /** Prepares the thread for the slabs of a stream. */

@@ -13,7 +13,7 @@ import {
   type OpenJob,
   type PackedChunk,
   type PackJob,
-  type SealPackedJob,
+  type EncryptPackedJob,
   type StreamDigest,
   type StreamSetup,
   type ThreadJob,
@@ -117,8 +117,8 @@ export class WorkerThreads {
    * Creates a store chunk from a packed one, and takes ownership of its bytes. @throws SnapshotOperationError
    * `staging.does-not-open`
    */
-  async encryptPackedChunk(job: Omit<SealPackedJob, 'kind'>): Promise<MadeChunk> {
-    return (await this.#submit({ kind: 'seal-packed', ...job }, transferList(job.bytes))) as MadeChunk;
+  async encryptPackedChunk(job: Omit<EncryptPackedJob, 'kind'>): Promise<MadeChunk> {
+    return (await this.#submit({ kind: 'encrypt-packed', ...job }, transferList(job.bytes))) as MadeChunk;
   }
 
   /** The error that ended a thread or closed the pool. Once it is set, the caller needs a new pool. */

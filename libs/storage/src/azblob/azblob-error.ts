@@ -16,32 +16,32 @@ import { type AzblobAddress } from './azblob-address.ts';
 
 const denied: ErrorDescription = {
   code: 'storage.denied',
-  says: 'access is denied',
+  problem: 'access is denied',
   advice:
     'The identity needs to read, list and write in the container: use the role Storage Blob Data Contributor, or a SAS token with the permissions rcl.',
 };
 
 const credentialsRejected: ErrorDescription = {
   code: 'storage.bad-credentials',
-  says: 'the account key or token was rejected',
+  problem: 'the account key or token was rejected',
   advice: 'Check the account name and key, and whether the SAS token has expired. See docs/stores/azure.md.',
 };
 
 const archived: ErrorDescription = {
   code: 'storage.frozen',
-  says: 'the blob is in the archive tier and must be retrieved first',
+  problem: 'the blob is in the archive tier and must be retrieved first',
   advice: 'Use restore, which requests all required blobs at once.',
 };
 
 const locked: ErrorDescription = {
   code: 'storage.locked',
-  says: 'it is protected by an immutability policy or a legal hold',
+  problem: 'it is protected by an immutability policy or a legal hold',
   advice: 'It can be deleted after the protection ends. etcd-kloset never removes a lock.',
 };
 
 const noTier: ErrorDescription = {
   code: 'storage.bad-url',
-  says: 'the account has no such access tier',
+  problem: 'the account has no such access tier',
   advice:
     'Check chunk-class in the store address. Premium accounts have no access tiers, and zone-redundant accounts have no Archive tier.',
 };
@@ -53,19 +53,19 @@ const noTier: ErrorDescription = {
 const byCode: Readonly<Record<string, ErrorDescription>> = {
   ContainerNotFound: {
     code: 'storage.missing',
-    says: 'there is no such container',
+    problem: 'there is no such container',
     advice: "Check the account and container names. Create the container with Azure's own tools first.",
   },
   ContainerBeingDeleted: {
     code: 'storage.missing',
-    says: 'the container is being deleted',
+    problem: 'the container is being deleted',
     advice: 'Find out who deleted it, and restore it if soft delete is enabled.',
   },
   BlobNotFound: NOT_FOUND,
   ResourceNotFound: NOT_FOUND,
   InvalidRange: BAD_RANGE,
   BlobArchived: archived,
-  BlobBeingRehydrated: { ...archived, says: 'the blob is still being retrieved from the archive tier' },
+  BlobBeingRehydrated: { ...archived, problem: 'the blob is still being retrieved from the archive tier' },
   BlobImmutableDueToPolicy: locked,
   BlobImmutableDueToLegalHold: locked,
   AuthenticationFailed: credentialsRejected,
@@ -74,19 +74,19 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
   AuthorizationPermissionMismatch: denied,
   AuthorizationFailure: {
     ...denied,
-    says: "access is denied by a missing permission or by the account's firewall",
+    problem: "access is denied by a missing permission or by the account's firewall",
   },
-  AuthorizationSourceIPMismatch: { ...denied, says: "the token does not allow this machine's IP address" },
+  AuthorizationSourceIPMismatch: { ...denied, problem: "the token does not allow this machine's IP address" },
   InsufficientAccountPermissions: denied,
   KeyBasedAuthenticationNotPermitted: {
     ...denied,
-    says: 'the account does not allow account keys',
+    problem: 'the account does not allow account keys',
     advice: 'Use a Microsoft Entra ID identity. See docs/stores/azure.md.',
   },
   PublicAccessNotPermitted: credentialsRejected,
   AccountIsDisabled: {
     code: 'storage.denied',
-    says: 'the account is disabled',
+    problem: 'the account is disabled',
     advice: "Check the account's Azure subscription.",
   },
   ServerBusy: THROTTLED,
@@ -150,14 +150,14 @@ function classifyAuthError({ name, message }: Error): ErrorDescription | undefin
   if (reason === undefined) {
     return {
       ...credentialsRejected,
-      says: 'no Azure credentials were found',
+      problem: 'no Azure credentials were found',
       advice:
         'Set AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, give the pod or machine an identity, or sign in with `az login`.',
     };
   }
   return {
     ...credentialsRejected,
-    says: `Microsoft Entra ID rejected the identity (${reason})`,
+    problem: `Microsoft Entra ID rejected the identity (${reason})`,
     advice:
       'Check AZURE_CLIENT_ID and AZURE_TENANT_ID. For a pod, also check the issuer and service account name of the federated credential.',
   };

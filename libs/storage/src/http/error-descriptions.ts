@@ -4,38 +4,38 @@ import { type ErrorDescription } from '../storage-error.ts';
 
 export const NOT_FOUND: ErrorDescription = {
   code: 'storage.not-found',
-  says: 'it does not exist',
+  problem: 'it does not exist',
   advice: 'Run check on the store.',
 };
 
 export const BAD_RANGE: ErrorDescription = {
   code: 'storage.bad-range',
-  says: 'the range does not lie inside the object',
+  problem: 'the range does not lie inside the object',
   advice: 'Run check on the store.',
 };
 
 export const CLOCK_SKEW: ErrorDescription = {
   code: 'storage.clock-skew',
-  says: "this machine's clock differs too much from the server's",
+  problem: "this machine's clock differs too much from the server's",
   advice: 'Set the clock (NTP).',
 };
 
 /** A server failure that a retry may fix. */
 export const SERVER_FAILURE: ErrorDescription = {
   code: 'storage.unreachable',
-  says: 'the server failed',
+  problem: 'the server failed',
   advice: 'Check that the server is up, and try again later.',
   retryable: true,
 };
 
 export const CORRUPT_UPLOAD: ErrorDescription = {
   ...SERVER_FAILURE,
-  says: 'the data was corrupted on its way to the server',
+  problem: 'the data was corrupted on its way to the server',
 };
 
 export const THROTTLED: ErrorDescription = {
   code: 'storage.throttled',
-  says: 'the server is throttling requests',
+  problem: 'the server is throttling requests',
   advice:
     'Run it again later, or raise the limits of the bucket; on Azure, spread the load over more storage accounts.',
   retryable: true,
@@ -45,7 +45,7 @@ export const THROTTLED: ErrorDescription = {
 export function unparsableResponse(server: string): ErrorDescription {
   return {
     code: 'storage.bad-answer',
-    says: "the server's response could not be parsed",
+    problem: "the server's response could not be parsed",
     advice: `Check that the endpoint is ${server}.`,
   };
 }
@@ -54,7 +54,7 @@ export function unparsableResponse(server: string): ErrorDescription {
 export function unknownServerError(answer: string): ErrorDescription {
   return {
     code: 'storage.io',
-    says: `the server answered ${answer}`,
+    problem: `the server answered ${answer}`,
     advice: "See the server's error message.",
   };
 }
@@ -67,7 +67,7 @@ export function classifyStatus(status: number | undefined): ErrorDescription | u
   if (status === 416) return BAD_RANGE;
   if (status === 429 || status === 503) return THROTTLED;
   if (status !== undefined && status >= 500)
-    return { ...SERVER_FAILURE, says: `the server failed (${status})` };
+    return { ...SERVER_FAILURE, problem: `the server failed (${status})` };
   return undefined;
 }
 
@@ -105,25 +105,25 @@ export function classifyConnectionError(error: Error, trust: string): ErrorDescr
   if (code === 'EPROTO' || /wrong version number|packet length too long/.test(error.message)) {
     return {
       code: 'storage.bad-url',
-      says: 'the server does not use TLS on this port',
+      problem: 'the server does not use TLS on this port',
       advice: "Use an http:// endpoint, or the server's TLS port.",
     };
   }
   const network = findNetworkCode(error);
   if (network !== undefined)
-    return { ...SERVER_FAILURE, says: `the server is unavailable: ${byNetwork[network]}` };
+    return { ...SERVER_FAILURE, problem: `the server is unavailable: ${byNetwork[network]}` };
   const timing = byValidity[code];
   if (timing !== undefined) {
     return {
       code: 'storage.denied',
-      says: `the server's certificate ${timing}`,
+      problem: `the server's certificate ${timing}`,
       advice: "Check this machine's clock, and have the certificate renewed.",
     };
   }
   if (!/CERT|SELF_SIGNED|UNABLE_TO_|ALTNAME/.test(code)) return undefined;
   return {
     code: 'storage.denied',
-    says: "the server's certificate is not trusted",
+    problem: "the server's certificate is not trusted",
     advice: `${trust}, and check the endpoint.`,
   };
 }

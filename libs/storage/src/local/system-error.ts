@@ -40,20 +40,20 @@ const noSpace = {
 
 const denied: ErrorDescription = {
   code: 'storage.denied',
-  says: 'permission denied',
+  problem: 'permission denied',
   advice:
     'Run as the user who owns the store. If you already do, some files in it belong to another user. Fix that as root with `chown -R --reference=FOLDER FOLDER`.',
 };
 
 const ioFailure: ErrorDescription = {
   code: 'storage.io',
-  says: 'the disk or its file system reported an I/O error',
+  problem: 'the disk or its file system reported an I/O error',
   advice: 'Check the kernel log and the health of the disk, then run check on the store.',
 };
 
 const misplaced: ErrorDescription = {
   code: 'storage.not-an-object',
-  says: 'the path exists but has the wrong file type',
+  problem: 'the path exists but has the wrong file type',
   advice: 'Check that path. Only etcd-kloset should create files inside a store.',
 };
 
@@ -75,16 +75,16 @@ const busy = {
  * was lost.
  */
 const meanings: Readonly<Record<string, ErrorDescription>> = {
-  ENOSPC: { ...noSpace, says: 'no space is left on the disk' },
-  EDQUOT: { ...noSpace, says: 'the quota is used up' },
+  ENOSPC: { ...noSpace, problem: 'no space is left on the disk' },
+  EDQUOT: { ...noSpace, problem: 'the quota is used up' },
   EFBIG: {
     code: 'storage.too-large',
-    says: 'the file would be larger than the file system or a limit of this process allows',
+    problem: 'the file would be larger than the file system or a limit of this process allows',
     advice: 'Raise the limit (ulimit -f), or use a file system that supports larger files.',
   },
   EROFS: {
     code: 'storage.read-only',
-    says: 'the file system is read-only',
+    problem: 'the file system is read-only',
     advice: 'Mount it writable. If it became read-only by itself, check the disk for faults first.',
   },
   EACCES: denied,
@@ -92,18 +92,18 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
   EIO: ioFailure,
   EREMOTEIO: {
     code: 'storage.io',
-    says: 'the server reported a failure without a reason (possibly a quota, a full disk or a fault)',
+    problem: 'the server reported a failure without a reason (possibly a quota, a full disk or a fault)',
     advice: "Check the server's log, free space and quotas, then run check on the store.",
   },
   EPROTO: {
     code: 'storage.bad-answer',
-    says: 'the server violated the protocol',
+    problem: 'the server violated the protocol',
     advice: "Check that the address points to the right server, and check that server's log.",
   },
   EUCLEAN: ioFailure,
   ENAMETOOLONG: {
     code: 'storage.name-too-long',
-    says: 'the path is longer than the file system allows',
+    problem: 'the path is longer than the file system allows',
     advice: 'Put the store into a folder with a shorter path.',
   },
   ELOOP: misplaced,
@@ -112,23 +112,23 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
   ENXIO: misplaced,
   EXDEV: {
     code: 'storage.io',
-    says: 'a part of the store is on another file system',
+    problem: 'a part of the store is on another file system',
     advice: 'Keep the whole store, with its .tmp folder, on one file system and in one mount.',
   },
-  ESTALE: { ...unreachable, says: 'the file server no longer knows the file (stale handle)' },
-  ETIMEDOUT: { ...unreachable, says: 'the file server did not answer in time' },
-  EHOSTDOWN: { ...unreachable, says: 'the file server is down' },
-  EHOSTUNREACH: { ...unreachable, says: 'the file server cannot be reached' },
-  ENETDOWN: { ...unreachable, says: 'the network is down' },
-  ENETUNREACH: { ...unreachable, says: 'the network of the file server cannot be reached' },
-  ECONNRESET: { ...unreachable, says: 'the file server reset the connection' },
-  ENOTCONN: { ...unreachable, says: 'the mount lost its connection' },
-  EMFILE: { ...busy, says: 'this process has too many files open' },
-  ENFILE: { ...busy, says: 'the machine has too many files open' },
-  ENOMEM: { ...busy, says: 'the kernel is short of memory' },
-  EAGAIN: { ...busy, says: 'the file system is busy' },
-  EBUSY: { ...busy, says: 'the file system is busy' },
-  EINTR: { ...busy, says: 'the call was interrupted' },
+  ESTALE: { ...unreachable, problem: 'the file server no longer knows the file (stale handle)' },
+  ETIMEDOUT: { ...unreachable, problem: 'the file server did not answer in time' },
+  EHOSTDOWN: { ...unreachable, problem: 'the file server is down' },
+  EHOSTUNREACH: { ...unreachable, problem: 'the file server cannot be reached' },
+  ENETDOWN: { ...unreachable, problem: 'the network is down' },
+  ENETUNREACH: { ...unreachable, problem: 'the network of the file server cannot be reached' },
+  ECONNRESET: { ...unreachable, problem: 'the file server reset the connection' },
+  ENOTCONN: { ...unreachable, problem: 'the mount lost its connection' },
+  EMFILE: { ...busy, problem: 'this process has too many files open' },
+  ENFILE: { ...busy, problem: 'the machine has too many files open' },
+  ENOMEM: { ...busy, problem: 'the kernel is short of memory' },
+  EAGAIN: { ...busy, problem: 'the file system is busy' },
+  EBUSY: { ...busy, problem: 'the file system is busy' },
+  EINTR: { ...busy, problem: 'the call was interrupted' },
 };
 
 /**
@@ -140,6 +140,6 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
 export function translateSystemError(error: unknown, operation: string, url: string): unknown {
   const system = systemCode(error);
   if (system === undefined) return error;
-  const description = meanings[system] ?? { ...ioFailure, says: `the file system answered ${system}` };
+  const description = meanings[system] ?? { ...ioFailure, problem: `the file system answered ${system}` };
   return operationError(description, operation, url, { system }, error);
 }

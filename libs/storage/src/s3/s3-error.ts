@@ -23,28 +23,28 @@ const credentials = {
 
 const unanswered: ErrorDescription = {
   ...credentials,
-  says: 'the role of this machine or pod gave no credentials in time',
+  problem: 'the role of this machine or pod gave no credentials in time',
   advice: 'Check that the metadata service is reachable, and try again later.',
   retryable: true,
 };
 
 const unsupported: ErrorDescription = {
   code: 'storage.unsupported',
-  says: 'the server does not support this request or one of its headers',
+  problem: 'the server does not support this request or one of its headers',
   advice: 'Check which S3 features the server supports. docs/stores/s3.md lists the required ones.',
 };
 
 const noSpace: ErrorDescription = {
   code: 'storage.full',
-  says: 'the server has no space left',
+  problem: 'the server has no space left',
   advice: 'Free some space or raise the quota. To delete old backups, add --prune to your `forget` command.',
 };
 
-const overQuota: ErrorDescription = { ...noSpace, says: 'the quota is used up' };
+const overQuota: ErrorDescription = { ...noSpace, problem: 'the quota is used up' };
 
 const busy: ErrorDescription = {
   code: 'storage.busy',
-  says: 'a conflicting request for the same object was in progress',
+  problem: 'a conflicting request for the same object was in progress',
   advice: 'Try again.',
   retryable: true,
 };
@@ -53,49 +53,49 @@ const busy: ErrorDescription = {
 const byCode: Readonly<Record<string, ErrorDescription>> = {
   NoSuchBucket: {
     code: 'storage.missing',
-    says: 'there is no such bucket',
+    problem: 'there is no such bucket',
     advice:
       "Check the bucket name, the region and the endpoint. Create the bucket with the provider's own tools first, with versioning and Object Lock if you want them.",
   },
   AccessDenied: {
     code: 'storage.denied',
-    says: 'access is denied',
+    problem: 'access is denied',
     advice: 'Check the policy of the credentials. docs/stores/s3.md lists the permissions of each command.',
   },
   AllAccessDisabled: {
     code: 'storage.denied',
-    says: 'all access is disabled',
+    problem: 'all access is disabled',
     advice: 'Ask the provider why access to the bucket is disabled.',
   },
-  InvalidAccessKeyId: { ...credentials, says: 'the access key is unknown' },
-  SignatureDoesNotMatch: { ...credentials, says: 'the secret key is wrong' },
+  InvalidAccessKeyId: { ...credentials, problem: 'the access key is unknown' },
+  SignatureDoesNotMatch: { ...credentials, problem: 'the secret key is wrong' },
   ExpiredToken: {
     ...credentials,
-    says: 'the credentials have expired',
+    problem: 'the credentials have expired',
     advice: 'Get new credentials, and try again.',
   },
   // This error comes from STS, not from S3.
   ExpiredTokenException: {
     ...credentials,
-    says: 'the token of the web identity has expired',
+    problem: 'the token of the web identity has expired',
     advice:
       'Write a new token to the file in AWS_WEB_IDENTITY_TOKEN_FILE, and try again. In a pod the kubelet does that, so check its service account.',
   },
-  InvalidToken: { ...credentials, says: 'the session token is wrong' },
+  InvalidToken: { ...credentials, problem: 'the session token is wrong' },
   TokenRefreshRequired: {
     ...credentials,
-    says: 'the session token has expired',
+    problem: 'the session token has expired',
     advice: 'Get a new token, and try again.',
   },
   RequestTimeTooSkewed: CLOCK_SKEW,
   InvalidObjectState: {
     code: 'storage.frozen',
-    says: 'the object is in a cold storage class and must be retrieved first',
+    problem: 'the object is in a cold storage class and must be retrieved first',
     advice: 'Use restore, which requests all required objects at once.',
   },
   NoSuchKey: NOT_FOUND,
   NotFound: NOT_FOUND,
-  NoSuchVersion: { ...NOT_FOUND, says: 'that version does not exist' },
+  NoSuchVersion: { ...NOT_FOUND, problem: 'that version does not exist' },
   InvalidRange: BAD_RANGE,
   QuotaExceeded: overQuota,
   XMinioAdminBucketQuotaExceeded: overQuota,
@@ -113,17 +113,17 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
   ServiceUnavailable: THROTTLED,
   InvalidStorageClass: {
     code: 'storage.bad-url',
-    says: 'the server does not know that storage class',
+    problem: 'the server does not know that storage class',
     advice: 'Check chunk-class in the store address.',
   },
   BadDigest: CORRUPT_UPLOAD,
   XAmzContentChecksumMismatch: CORRUPT_UPLOAD,
-  RequestTimeout: { ...SERVER_FAILURE, says: 'the server waited too long for the request' },
+  RequestTimeout: { ...SERVER_FAILURE, problem: 'the server waited too long for the request' },
   InternalError: SERVER_FAILURE,
 };
 
 const byS3Status: Readonly<Record<number, ErrorDescription | undefined>> = {
-  401: { ...credentials, says: 'the credentials were rejected' },
+  401: { ...credentials, problem: 'the credentials were rejected' },
   403: byCode['AccessDenied'],
   409: busy,
   501: unsupported,
@@ -180,7 +180,7 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
 function withPermissions(description: ErrorDescription, error: Error): ErrorDescription {
   const permissions = findRequiredPermissions(error);
   if (description !== byCode['AccessDenied'] || permissions === undefined) return description;
-  return { ...description, says: `${description.says}, and the request needs ${permissions}` };
+  return { ...description, problem: `${description.problem}, and the request needs ${permissions}` };
 }
 
 /** Adds the KMS permissions to the advice, because S3 reports a denied KMS key as a plain AccessDenied. */
@@ -201,16 +201,16 @@ function classifyMissingCredentials({ message }: Error, { profile }: S3Address):
     const command = ['aws sso login', ...(profile === undefined ? [] : [`--profile ${profile}`])].join(' ');
     return {
       ...credentials,
-      says: /expired|Cannot refresh/.test(message)
+      problem: /expired|Cannot refresh/.test(message)
         ? 'the SSO session has expired'
         : 'there is no valid SSO session',
       advice: `Sign in with \`${command}\`, and try again.`,
     };
   }
-  if (profile === undefined) return { ...credentials, says: 'no credentials were found' };
+  if (profile === undefined) return { ...credentials, problem: 'no credentials were found' };
   return {
     ...credentials,
-    says: `no credentials were found in the profile ${JSON.stringify(profile)}`,
+    problem: `no credentials were found in the profile ${JSON.stringify(profile)}`,
     advice:
       'Check the profile name, and the files ~/.aws/credentials and ~/.aws/config (or AWS_SHARED_CREDENTIALS_FILE and AWS_CONFIG_FILE).',
   };
@@ -239,7 +239,7 @@ function classifyRegionError(error: Error): ErrorDescription | undefined {
   if (error.message === 'Region is missing') {
     return {
       code: 'storage.wrong-region',
-      says: 'no region is configured for the bucket',
+      problem: 'no region is configured for the bucket',
       advice: 'Add ?region=… to the address, or set AWS_REGION.',
     };
   }
@@ -253,7 +253,7 @@ function classifyRegionError(error: Error): ErrorDescription | undefined {
   const right = findCorrectRegion(error);
   return {
     code: 'storage.wrong-region',
-    says: 'the bucket is in another region',
+    problem: 'the bucket is in another region',
     advice:
       right === undefined
         ? 'Give its region in the address: ?region=…'

@@ -9,7 +9,7 @@ const ANSWER_LIMIT_MS = 1000;
 export function answersPing(port: number, password?: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
-    let said = '';
+    let output = '';
     const end = (answers: boolean): void => {
       socket.destroy();
       resolve(answers);
@@ -22,9 +22,9 @@ export function answersPing(port: number, password?: string): Promise<boolean> {
       socket.write(encodeRedisCommand('PING'));
     });
     socket.on('data', (piece: string) => {
-      said += piece;
-      if (said.includes('+PONG\r\n')) end(true);
-      if (said.startsWith('-') || said.includes('\n-')) end(false);
+      output += piece;
+      if (output.includes('+PONG\r\n')) end(true);
+      if (output.startsWith('-') || output.includes('\n-')) end(false);
     });
   });
 }

@@ -11,7 +11,7 @@ import { WRAPPERS } from '../tools/recipes.ts';
  * As root, sshd needs a privilege separation user that exists only if the package is installed. It therefore
  * runs entirely as this user instead.
  */
-const NOBODY = { name: 'nobody', uid: 65_534, gid: 65_534 };
+const UNPRIVILEGED_USER = { name: 'nobody', uid: 65_534, gid: 65_534 };
 
 /** Runs OpenSSH's sshd on 127.0.0.1. It serves only SFTP, to one user with one key. */
 export class SshServer extends ServerProcess {
@@ -26,7 +26,7 @@ export class SshServer extends ServerProcess {
     this.#program = isRoot() ? copyOutOfCache(program, path.join(this.folder, 'sshd')) : program;
     this.home = path.join(this.folder, 'home');
     this.port = port;
-    this.user = isRoot() ? NOBODY.name : userInfo().username;
+    this.user = isRoot() ? UNPRIVILEGED_USER.name : userInfo().username;
   }
 
   /** Starts the server and waits until it responds. `program` is the result of `requireSshd`. */
@@ -74,7 +74,7 @@ export class SshServer extends ServerProcess {
       this.#program,
       ['-D', '-e', '-f', path.join(this.folder, 'sshd_config')],
       () => this.#sendsGreeting(),
-      isRoot() ? { uid: NOBODY.uid, gid: NOBODY.gid } : {},
+      isRoot() ? { uid: UNPRIVILEGED_USER.uid, gid: UNPRIVILEGED_USER.gid } : {},
     );
   }
 
@@ -133,7 +133,7 @@ export class SshServer extends ServerProcess {
   }
 
   #chownToUser(file: string): void {
-    if (isRoot()) chownSync(file, NOBODY.uid, NOBODY.gid);
+    if (isRoot()) chownSync(file, UNPRIVILEGED_USER.uid, UNPRIVILEGED_USER.gid);
   }
 
   #sendsGreeting(): Promise<boolean> {

@@ -46,7 +46,7 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
   );
   const made = Object.entries(ROLES).map(([name, role]) => ({ name, role, ...newApiKey(name) }));
   const keys = Object.fromEntries(made.map(({ name, token }) => [name, token])) as FuzzSystem['keys'];
-  const [port, nobody] = await freePorts(2);
+  const [port, unusedPort] = await freePorts(2);
   const inside = await WebhookReceiver.start(() => ({ status: 200 }));
   const system = await TestSystem.start({
     redisServer: await requireRedis(),
@@ -57,7 +57,7 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
   const { signingKey, publicKey } = newDefinitionKeys();
   writeFileSync(path.join(system.folder, 'signing.key'), signingKey, { mode: 0o600 });
   writeFileSync(path.join(system.folder, 'definitions.pub'), publicKey);
-  const endpoints = [...etcd.endpoints, `http://127.0.0.1:${nobody!}`];
+  const endpoints = [...etcd.endpoints, `http://127.0.0.1:${unusedPort!}`];
   const ownPorts = [system.redisServer.url, ...endpoints].map((address) => Number(new URL(address).port));
   const api = await system.run('embedded', {
     ETCD_KLOSET_STATE: path.join(system.folder, 'state'),

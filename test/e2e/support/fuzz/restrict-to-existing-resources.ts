@@ -116,7 +116,7 @@ async function listExistingValues(
  * Parameters whose values the API generates. They are omitted, because random values would fail most
  * requests.
  */
-const LEFT_AWAY = ['query cursor', 'header if-match', 'header if-none-match'];
+const OMITTED_PARAMETERS = ['query cursor', 'header if-match', 'header if-none-match'];
 
 function restrictParameters(parameters: Parameter[], values: Values): void {
   for (const parameter of [...parameters]) {
@@ -125,7 +125,7 @@ function restrictParameters(parameters: Parameter[], values: Values): void {
     if (known !== undefined) {
       parameter.schema = { enum: known };
       delete parameter.examples;
-    } else if (LEFT_AWAY.includes(at)) parameters.splice(parameters.indexOf(parameter), 1);
+    } else if (OMITTED_PARAMETERS.includes(at)) parameters.splice(parameters.indexOf(parameter), 1);
     if (at === 'query last-event-id') parameter.required = true;
     if (at === 'query type') parameter.schema = { type: 'array', items: { enum: PAST_EVENTS }, maxItems: 2 };
   }

@@ -229,10 +229,10 @@ export class Installation {
     }
   }
 
-  /** Advances the clock at once. @param followed the clusters whose follower must have caught up before the API sees the new time */
-  async jump(ms: number, followed: readonly string[] = []): Promise<void> {
+  /** Advances the clock at once. @param continuousClusters the clusters whose follower must have caught up before the API sees the new time */
+  async jump(ms: number, continuousClusters: readonly string[] = []): Promise<void> {
     await this.clock.advance(ms);
-    await this.awaitFollower(followed);
+    await this.awaitFollower(continuousClusters);
     await this.#apiClock.advance(ms);
   }
 

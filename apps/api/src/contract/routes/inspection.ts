@@ -3,7 +3,7 @@ import {
   bytes,
   cluster,
   count,
-  momentHeaders,
+  restorePointHeaders,
   RESTORE_POINT_ERRORS,
   snapshotParams,
   optionalInteger,
@@ -208,7 +208,7 @@ const oneKey = {
     .meta({ description: 'The namespace of an object named as in kubectl. Default: `default`.' }),
   base64,
 };
-export const below = {
+export const prefixFields = {
   prefix: z.string().max(LONGEST_KEY).optional().meta({
     description: 'Only keys with this prefix, such as `/registry/deployments/shop/`. Default: all keys.',
   }),
@@ -234,7 +234,7 @@ export const listSnapshotLevels = defineRoute({
     ...pageQuery,
     cursor,
     ...snapshotScope,
-    ...below,
+    ...prefixFields,
     recursive: queryBoolean().meta({ description: 'Lists every key instead of one level.' }),
     contains: z
       .string()
@@ -249,7 +249,7 @@ export const listSnapshotLevels = defineRoute({
     200: {
       description: 'One page of keys and prefixes.',
       schema: levelsPage,
-      headers: momentHeaders,
+      headers: restorePointHeaders,
     },
   },
   problems: LOOK,
@@ -309,7 +309,7 @@ export const readKeyValue = defineRoute({
     }),
     showSecrets,
   }),
-  answers: { 200: { description: 'The value.', schema: valueSchema, headers: momentHeaders } },
+  answers: { 200: { description: 'The value.', schema: valueSchema, headers: restorePointHeaders } },
   problems: [...READ_PROBLEMS, 'look.no-such-key', 'auth.no-secrets'],
 });
 
@@ -323,7 +323,7 @@ export const readManifest = defineRoute({
   role: 'reader',
   params: snapshotParams,
   query: z.strictObject({ ...snapshotScope, ...oneKey, revision: atRevision, time: atTime, showSecrets }),
-  answers: { 200: { description: 'The manifest.', type: 'application/yaml', headers: momentHeaders } },
+  answers: { 200: { description: 'The manifest.', type: 'application/yaml', headers: restorePointHeaders } },
   problems: [...READ_PROBLEMS, 'look.no-such-key', 'auth.no-secrets', 'look.no-object', 'look.masked'],
 });
 
@@ -349,7 +349,7 @@ export const readManifests = defineRoute({
     all: includeRecreated,
     showSecrets,
   }),
-  answers: { 200: { description: 'The manifests.', type: 'application/yaml', headers: momentHeaders } },
+  answers: { 200: { description: 'The manifests.', type: 'application/yaml', headers: restorePointHeaders } },
   problems: [...READ_PROBLEMS, 'look.no-such-key', 'auth.no-secrets', 'look.no-object'],
 });
 
@@ -364,7 +364,7 @@ export const exportObjects = defineRoute({
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
-    ...below,
+    ...prefixFields,
     namespace,
     revision: atRevision,
     time: atTime,
@@ -377,7 +377,7 @@ export const exportObjects = defineRoute({
       type: 'application/x-tar',
       headers: {
         'Content-Disposition': { description: 'The name of the file.', schema: z.string() },
-        ...momentHeaders,
+        ...restorePointHeaders,
       },
     },
   },
@@ -408,7 +408,7 @@ export const diffSnapshots = defineRoute({
     }),
     revision: atRevision,
     time: atTime,
-    ...below,
+    ...prefixFields,
     namespace,
     noise: queryBoolean().meta({
       description: 'Includes events, leases, heartbeats and similar constant changes.',
@@ -422,6 +422,6 @@ export const diffSnapshots = defineRoute({
     }),
     showSecrets,
   }),
-  answers: { 200: { description: 'The changes.', type: 'application/jsonl', headers: momentHeaders } },
+  answers: { 200: { description: 'The changes.', type: 'application/jsonl', headers: restorePointHeaders } },
   problems: [...READ_PROBLEMS, 'auth.no-secrets'],
 });

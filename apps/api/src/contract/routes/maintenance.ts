@@ -7,7 +7,7 @@ import {
   failure,
   clusterParams,
   storeParams,
-  momentHeaders,
+  restorePointHeaders,
   RESTORE_POINT_ERRORS,
   optionalInteger,
   optionalTime,
@@ -175,7 +175,7 @@ export const drillCluster = defineRoute({
     202: {
       description: 'The drill is queued or running.',
       schema: queuedDrillSchema,
-      headers: momentHeaders,
+      headers: restorePointHeaders,
     },
   },
   problems: [

@@ -7,7 +7,7 @@ import {
   clusterParams,
   labelFilter,
   labels,
-  momentHeaders,
+  restorePointHeaders,
   RESTORE_POINT_ERRORS,
   snapshotParams,
   optionalInteger,
@@ -23,7 +23,7 @@ import {
   snapshotScope,
 } from '../common.ts';
 import { defineRoute } from '../route.ts';
-import { below } from './inspection.ts';
+import { prefixFields } from './inspection.ts';
 
 export const COPY_STATES = ['copied', 'waiting', 'running', 'failed', 'skipped'] as const;
 
@@ -206,7 +206,7 @@ const revisionRangeSchema = z
   })
   .meta({ id: 'HeldRevisions' });
 
-export const momentsPage = pageSchema('MomentsPage', revisionRangeSchema, {
+export const restorePointsPage = pageSchema('MomentsPage', revisionRangeSchema, {
   cluster,
   store,
   warnings: z.array(z.string()),
@@ -245,7 +245,7 @@ export const listMoments = defineRoute({
   role: 'viewer',
   params: clusterParams,
   query: z.strictObject({ ...pageQuery, store: snapshotScope.store }),
-  answers: { 200: { description: 'One page of revision ranges.', schema: momentsPage } },
+  answers: { 200: { description: 'One page of revision ranges.', schema: restorePointsPage } },
   problems: ['snapshot.not-found', 'download.too-many', 'redis.unreachable', ...STORE_UNAVAILABLE],
 });
 
@@ -299,11 +299,11 @@ export const downloadSnapshot = defineRoute({
       description:
         'The point in time to restore, instead of `revision`. `latest` then means the first snapshot that covers this time, or else the last one before it.',
     }),
-    prefix: below.prefix.meta({
+    prefix: prefixFields.prefix.meta({
       description:
         'Only keys with this prefix, such as `/tenant-a/`, for a separate etcd. Users and roles are omitted. Default: all keys.',
     }),
-    base64: below.base64,
+    base64: prefixFields.base64,
     bumpRevision: optionalInteger().meta({
       description:
         'Raises the revision in the file by this amount, and marks all earlier revisions as compacted. Use it for k3s, RKE2 and Talos, whose own restore does not bump the revision. Kubernetes needs 1000000000. By default the file is not bumped, and the command in `X-Kloset-Restore-Command` bumps it if needed.',
@@ -316,7 +316,7 @@ export const downloadSnapshot = defineRoute({
       headers: {
         'Content-Length': { description: 'Bytes of the file.', schema: z.string() },
         'Content-Disposition': contentDisposition,
-        ...momentHeaders,
+        ...restorePointHeaders,
         'X-Kloset-Status-Hash': {
           description: 'The hash that `etcdutl snapshot status` must print for the file, in hex.',
           schema: z.string().regex(/^[0-9a-f]{1,8}$/),

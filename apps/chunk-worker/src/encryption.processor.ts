@@ -10,16 +10,16 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import {
-  type SealContext,
-  type SealResult,
+  type EncryptionContext,
+  type EncryptionResult,
   encryptChunkAndQueuePut,
   createSharedThreadPool,
-} from './seal-chunk.ts';
+} from './encrypt-chunk.ts';
 
 /** Processes the `chunks` queue. */
 @Injectable()
-export class SealProcessor extends QueueProcessor {
-  readonly #context: SealContext;
+export class EncryptionProcessor extends QueueProcessor {
+  readonly #context: EncryptionContext;
 
   constructor(@Inject(BOOT) boot: Boot) {
     super(boot);
@@ -35,7 +35,7 @@ export class SealProcessor extends QueueProcessor {
     };
   }
 
-  process(job: Job<SealJob>, signal: AbortSignal): Promise<SealResult> {
+  process(job: Job<SealJob>, signal: AbortSignal): Promise<EncryptionResult> {
     return encryptChunkAndQueuePut(this.#context, job, signal);
   }
 

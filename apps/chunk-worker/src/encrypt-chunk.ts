@@ -31,7 +31,7 @@ export interface SharedThreads {
   close(): Promise<void>;
 }
 
-export interface SealContext {
+export interface EncryptionContext {
   readonly metrics: Metrics;
   readonly queues: StoreQueues<PutsQueue>;
   readonly redis: RedisHandle;
@@ -45,7 +45,7 @@ export interface SealContext {
  * `sealed`: queued for the storage writer. `stored`: already in the store. `superseded` and `lost`: its
  * attempt is over.
  */
-export interface SealResult {
+export interface EncryptionResult {
   readonly outcome: 'sealed' | 'stored' | 'superseded' | 'lost';
 }
 
@@ -54,10 +54,10 @@ export interface SealResult {
  * backup. It is idempotent: an encrypted chunk is not encrypted again.
  */
 export async function encryptChunkAndQueuePut(
-  context: SealContext,
+  context: EncryptionContext,
   job: Pick<Job<SealJob>, 'data'>,
   signal: AbortSignal,
-): Promise<SealResult> {
+): Promise<EncryptionResult> {
   const { redis, staging } = context;
   const { chunk } = job.data;
   const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
@@ -84,7 +84,7 @@ export async function encryptChunkAndQueuePut(
 }
 
 async function encryptStagedChunk(
-  context: SealContext,
+  context: EncryptionContext,
   job: Pick<Job<SealJob>, 'data'>,
 ): Promise<StoredChunk | 'lost' | 'superseded'> {
   const { metrics, staging, threads } = context;
@@ -115,7 +115,7 @@ async function encryptStagedChunk(
 }
 
 /** With a writer key this needs no request to the store, which may be unavailable. */
-async function openKeyRing({ stores }: SealContext, { store }: SealJob): Promise<KeyRing> {
+async function openKeyRing({ stores }: EncryptionContext, { store }: SealJob): Promise<KeyRing> {
   try {
     return await stores.keyOf(store);
   } catch (error) {
@@ -126,7 +126,7 @@ async function openKeyRing({ stores }: SealContext, { store }: SealJob): Promise
 
 /** Queues the put job. Its id is unique per attempt and chunk, so it is added only once. */
 async function queuePutJob(
-  { queues, redis, storeOutageMs }: SealContext,
+  { queues, redis, storeOutageMs }: EncryptionContext,
   { chunk, store, cluster }: SealJob,
   { digest, size }: StoredChunk,
 ): Promise<void> {
@@ -139,7 +139,7 @@ async function queuePutJob(
 }
 
 /** Ends the attempt, which makes the snapshot worker read the cluster again. */
-async function abandonAttempt({ staging }: SealContext, { chunk }: SealJob): Promise<SealResult> {
+async function abandonAttempt({ staging }: EncryptionContext, { chunk }: SealJob): Promise<EncryptionResult> {
   await staging.endAttempt(chunk.backup, chunk.attempt);
   return { outcome: 'lost' };
 }

@@ -6,7 +6,7 @@ import { openChunk, decodeBlocksPayload } from '@etcd-kloset/kloset';
 import { verifyChunkMac } from '@etcd-kloset/backup';
 import { StorageError } from '@etcd-kloset/storage';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
-import { encryptChunkAndQueuePut, type SealResult } from './seal-chunk.ts';
+import { encryptChunkAndQueuePut, type EncryptionResult } from './encrypt-chunk.ts';
 import { ChunkWorkerFixture } from './spec-support/chunk-worker-fixture.ts';
 
 await describeWith(requireRedis(), 'a plain chunk', (program) => {
@@ -14,7 +14,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   beforeAll(async () => (bench = await ChunkWorkerFixture.start(program)));
   afterAll(() => bench.stop());
 
-  const encrypt = (data: SealJob): Promise<SealResult> =>
+  const encrypt = (data: SealJob): Promise<EncryptionResult> =>
     encryptChunkAndQueuePut(bench.context, { data }, new AbortController().signal);
   const putJobFor = ({ chunk }: SealJob) => bench.puts.getJob(`${chunk.attempt}-${chunk.sequence}`);
   const countDependencies = async ({ chunk }: SealJob): Promise<number> => {
