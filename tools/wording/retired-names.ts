@@ -1,0 +1,69 @@
+/** Words that a declared name must not contain, and what to write instead. See docs/reference/glossary.md. */
+export const RETIRED_WORDS: readonly (readonly [pattern: RegExp, instead: string])[] = [
+  [/\b(?:un)?seal(?:s|ed|er|ing)?\b/, 'encrypt, decrypt, ciphertext'],
+  [/\bkeepers?\b|^keeping\b/, 'maintenance'],
+  [/\bfollowed\b/, 'change log, continuous backup'],
+  [/\bmoments?\b/, 'restore point'],
+  [/\bobjectives?\b/, 'RPO'],
+  [/\bstretch(?:es)?\b/, 'segment, revision range'],
+  [/\b(?:un)?proven\b/, 'verified, unverified'],
+  [/\bstand ins?\b/, 'replacement'],
+  [/\bdoomed\b/, 'pending deletion'],
+  [/\bsound\b/, 'intact'],
+  [/\brotten\b/, 'corrupt'],
+  [/\broom\b/, 'free bytes, budget'],
+  [/\bturns\b/, 'concurrency limit'],
+  [/\bpatience\b/, 'timeout'],
+  [/\bmend(?:s|ed)?\b/, 'repair'],
+  [/\brights\b/, 'permissions'],
+  [/\b(?:(?:un)?told|said|says)\b/, 'reported, logged, message'],
+  [/\b(?:judged|believed)\b/, 'checked, known'],
+  // These are fine beside a noun, as in `wantedChunks`.
+  [/^(?:whole|held|wanted|its|mine|ours|theirs)$/, 'a noun that says what the value is'],
+];
+
+/** Released or stored names, each with the paths that may declare it. */
+export const RELEASED_NAMES: Readonly<Record<string, readonly string[]>> = {
+  // Fields of JSON output, events, settings and Kubernetes resources.
+  followed: ['apps/cli/src/copy/', 'apps/controller/src/resources/', 'libs/jobs/'],
+  followedIgnored: ['apps/cli/src/copy/'],
+  newestProven: ['apps/api/src/store-index/store-state.ts', 'apps/controller/src/resources/'],
+  objective: ['apps/controller/src/resources/', 'apps/embedded/src/demo/'],
+  objectiveMs: ['apps/console/src/events/'],
+  objectiveSeconds: ['libs/platform/src/config/'],
+  // An operation, an option and a queue.
+  listMoments: ['apps/api/src/contract/'],
+  keeperKeyFile: ['apps/cli/src/store/'],
+  keeping: ['apps/api/src/queues/', 'libs/jobs/'],
+  // Fields that stores, key files, Secrets or Redis hold.
+  keeperKey: ['apps/installer/', 'libs/kloset/src/keys/'],
+  keeperPublicKey: ['libs/kloset/src/key-management/', 'libs/kloset/src/keys/'],
+  sealed: ['libs/platform/src/registry/'],
+  told: ['libs/notify/src/state.ts'],
+  held: ['libs/jobs/src/stores/', 'libs/kloset/src/repair/repair-types.ts'],
+  // The interface of libs/jobs.
+  FollowedCluster: ['libs/jobs/'],
+  SealJob: ['libs/jobs/'],
+  sealJobSchema: ['libs/jobs/'],
+  getSealed: ['libs/jobs/'],
+  replaceBySealed: ['libs/jobs/'],
+};
+
+/** The paths whose names have not been renamed yet. This list may only shrink. */
+export const NOT_YET_RENAMED: readonly string[] = [
+  'apps/cli/src/restore-job/verify-restored-cluster.ts',
+  'apps/follower/src/continuous-backup.ts',
+  'libs/backup/',
+  'libs/catalog/',
+  'libs/change-log/',
+  'libs/etcd/',
+  'libs/jobs/src/staging/staging-scripts.ts',
+  'libs/kloset/src/change-log/',
+  'libs/kloset/src/check/',
+  'libs/kloset/src/format/object-names.ts',
+  'libs/kloset/src/objects/chunk-object.ts',
+  'libs/kloset/src/prune/',
+  'libs/replication/',
+  'libs/snapshot-io/src/read/opened-snapshot.ts',
+  'libs/storage/src/storage.ts',
+];
