@@ -111,6 +111,8 @@ export class ClusterWatcher {
         pending.recordClusterRevision(Number(revision), clock.storeNow() - ageMs);
         if (Number(revision) === received.revision) this.#upToDateAt = clock.now() - ageMs;
       },
+      onMemberChange: ({ name, id }, cause) =>
+        this.#options.warn?.(`continuous backup has moved to the member ${name || id}: ${cause.message}`),
       beforeResume: async () => {
         contact.recordInterruption();
         if (!(await this.#chains.confirm(client)))

@@ -26,6 +26,8 @@ export const ENDPOINT_SPECIFIC_CODES: ReadonlySet<EtcdErrorCode> = new Set([
 
 /** Authenticates calls with one token for all members, and renews the token when it is rejected. */
 export class Session {
+  /** The endpoint of the running watch. Other calls use it too, so that they need one connection and depend on no other member. */
+  preferred: Endpoint | undefined;
   #auth: EtcdAuth | undefined;
   readonly #endpoints: readonly Endpoint[];
   readonly #signal: AbortSignal;
@@ -61,20 +63,15 @@ export class Session {
     return this.withToken(endpoint, (token) => endpoint.call(method, request, { ...settings, token }));
   }
 
-  /**
-   * Tries the given endpoints until one succeeds, starting with those that answered last time.
-   *
-   * @param first an endpoint to try before all others
-   */
+  /** Tries the preferred and the given endpoints until one succeeds, starting with those that answered last time. */
   async callAny<Request, Response>(
     action: string,
     method: Method<Request, Response>,
     request: Request,
     settings: CallSettings = {},
-    first?: Endpoint,
   ): Promise<Response> {
-    const given = sortByResponsiveness(this.#endpoints);
-    const inOrder = first === undefined ? given : [first, ...given.filter((endpoint) => endpoint !== first)];
+    const endpoints = new Set([this.preferred ?? [], this.#endpoints].flat());
+    const inOrder = sortByResponsiveness([...endpoints]);
     return tryEachEndpoint(action, inOrder, (endpoint) => this.call(endpoint, method, request, settings));
   }
 

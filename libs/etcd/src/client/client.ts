@@ -14,6 +14,7 @@ import {
   type ConditionalWriteResult,
 } from './key-value-types.ts';
 import { formatId, type MemberDirectory } from './member-directory.ts';
+import { createMemberProbes } from './member-probes.ts';
 import { type CallSettings, type Session } from './auth-session.ts';
 import { type AuthStatus, hasUsersOrRoles, readAuthStatus } from './auth-status.ts';
 import {
@@ -68,8 +69,6 @@ export class EtcdClient {
   readonly #hashTimeoutMs: number;
   readonly #received: ReceivedBytes;
   readonly #close: () => void;
-  /** The endpoint of the running watch. Related reads use it too, so that only one connection stays open. */
-  #watched: Endpoint | undefined;
 
   /** Use `connectEtcd` to create a client. */
   constructor(
@@ -101,8 +100,9 @@ export class EtcdClient {
     const { members } = await this.#requestMemberList();
     // A grpc-proxy lists itself, and other proxies, with the id 0.
     if (members.length > 0 && members.every(({ id }) => id === 0n)) return [GRPC_PROXY];
-    this.#directory.memberCount = members.length;
-    return members.map(({ id, ...member }) => ({ id: formatId(id), ...member }));
+    const listed = members.map(({ id, ...member }) => ({ id: formatId(id), ...member }));
+    this.#directory.members = listed;
+    return [...listed];
   }
 
   /** Adds a non-voting member. Needs a quorum. */
@@ -164,7 +164,6 @@ export class EtcdClient {
       RANGE_ONE,
       { key: ANY_KEY },
       { requireLeader: true },
-      this.#watched,
     );
     return header.revision;
   }
@@ -181,7 +180,7 @@ export class EtcdClient {
     for (let revision = from; least < most; revision = Math.floor((least + most) / 2)) {
       const query = { key: ANY_KEY, revision: BigInt(revision), keysOnly: true };
       try {
-        await this.#session.callAny('read a revision', RANGE, query, { requireLeader: true }, this.#watched);
+        await this.#session.callAny('read a revision', RANGE, query, { requireLeader: true });
         most = revision;
       } catch (error) {
         if (!(error instanceof EtcdError) || error.code !== 'etcd.compacted') throw error;
@@ -357,7 +356,7 @@ export class EtcdClient {
   watch(options: WatchOptions): AsyncGenerator<WatchedRevision, void, undefined> {
     const start = async (member: Member, request: Buffer): Promise<WatchCall> => {
       const { endpoint, call } = await this.#startWatch(member, request);
-      this.#watched = endpoint;
+      this.#session.preferred = endpoint;
       this.#directory.closeIfIdle();
       return call;
     };
@@ -389,6 +388,7 @@ export class EtcdClient {
       endpoint: endpoint.address.text,
       describe: (status: GrpcStatus) => endpoint.toEtcdError(status),
       revision: response.header.revision,
+      probes: createMemberProbes(this.#session, this.#directory, member, endpoint),
     }));
     return { endpoint, call };
   }

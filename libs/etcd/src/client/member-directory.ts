@@ -22,8 +22,8 @@ const RETRY_AFTER_MS = 10_000;
  * token or snapshot to be sent unencrypted, whether by mistake or on purpose.
  */
 export class MemberDirectory {
-  /** How many members the cluster listed last. A search behind a load balancer ends when it has found them all. */
-  memberCount = Infinity;
+  /** The members that the cluster listed last. A search behind a load balancer ends when it has found them all. */
+  members: readonly Member[] | undefined;
   readonly #given: readonly Endpoint[];
   readonly #settings: EndpointSettings;
   readonly #session: Session;
@@ -32,6 +32,8 @@ export class MemberDirectory {
   readonly #identities = new Map<Endpoint, Promise<bigint>>();
   /** Extra connections to given addresses that are load balancers, by the member that each leads to. */
   readonly #balanced = new Map<bigint, Endpoint>();
+  /** The members that were recently found to be frozen, by id. */
+  readonly #suspended = new Map<string, EtcdError>();
   /** The current or recent search behind load balancers. */
   #search: Promise<void> | undefined;
   #cluster: { readonly id: bigint; readonly endpoint: Endpoint } | undefined;
@@ -70,6 +72,8 @@ export class MemberDirectory {
   /** Finds an endpoint that reaches the member. Throws an `EtcdError` if there is none. */
   async findEndpoint(member: Member): Promise<Endpoint> {
     const id = parseMemberId(member);
+    const suspension = this.#suspended.get(member.id);
+    if (suspension !== undefined) throw suspension;
     try {
       return this.#balanced.get(id) ?? (await this.#findDirectEndpoint(member));
     } catch (error) {
@@ -79,6 +83,14 @@ export class MemberDirectory {
       if (endpoint === undefined) throw error;
       return endpoint;
     }
+  }
+
+  /** Fails the running calls to a frozen member, and for a while all new ones, so that none waits for its timeout. */
+  suspend({ id }: Member, endpoint: Endpoint, error: EtcdError): void {
+    endpoint.answers = false;
+    endpoint.close();
+    this.#suspended.set(id, error);
+    setTimeout(() => this.#suspended.delete(id), RETRY_AFTER_MS).unref();
   }
 
   #searchBalancers(): Promise<void> {
@@ -96,7 +108,7 @@ export class MemberDirectory {
     if (first === undefined) return;
     const found = await findBalancedMembers({
       first,
-      wanted: this.memberCount,
+      wanted: this.members?.length ?? Infinity,
       connect: () => new Endpoint(given.address, this.#settings),
       identify: (endpoint) => this.#requestMemberId(endpoint),
     });

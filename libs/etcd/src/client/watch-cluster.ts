@@ -23,8 +23,8 @@ const PAUSES_MS = [0, 500, 1000, 2000, 4000, 8000, 16_000];
 const LASTING_MS = 60_000;
 
 /**
- * Yields every revision from `options.from` in order. If a member fails or falls behind, the watch resumes at
- * another member.
+ * Yields every revision from `options.from` in order. If a member fails, freezes or falls behind, the watch
+ * resumes at another member.
  *
  * Nothing is read ahead while the consumer is busy. To stop, leave the loop or abort the signal.
  *
@@ -42,14 +42,18 @@ export async function* watchCluster(
   let last: WatchedRevision | undefined;
   let lagTimeoutMs = usualLagMs;
   let fragments = false;
-  let wasInterrupted = false;
+  let interruption: { readonly member: Member | undefined; readonly error: EtcdError } | undefined;
   for (let failures = 0; ; failures++) {
     let member: Member | undefined;
     const begun = performance.now();
     try {
       member = chooseMember(await unlessCancelled(cluster.members(), signal), failed);
-      if (wasInterrupted) await options.beforeResume?.();
-      wasInterrupted = false;
+      if (interruption !== undefined) {
+        await options.beforeResume?.();
+        if (interruption.member !== undefined && interruption.member.id !== member.id)
+          options.onMemberChange?.(member, interruption.error);
+      }
+      interruption = undefined;
       const before = last?.events.map(({ keyValue }) => keyValue) ?? options.before;
       const mayStartAtCompaction = last === undefined && options.mayStartAtCompaction;
       const current = { ...options, from, before, lagTimeoutMs, fragments, mayStartAtCompaction };
@@ -76,7 +80,7 @@ export async function* watchCluster(
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;
       const pause = PAUSES_MS[failures];
       if (!isTemporary(error) || pause === undefined) throw error;
-      wasInterrupted = true;
+      interruption ??= { member, error };
       if (member !== undefined) failed.add(member.id);
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }
@@ -100,6 +104,6 @@ function getErrorCode(error: unknown): string | undefined {
   return error instanceof EtcdError ? error.code : undefined;
 }
 
-function isTemporary(error: unknown): boolean {
+function isTemporary(error: unknown): error is EtcdError {
   return error instanceof EtcdError && (error.retryable || ENDPOINT_SPECIFIC_CODES.has(error.code));
 }

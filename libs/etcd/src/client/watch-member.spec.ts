@@ -44,6 +44,7 @@ async function watch(
     cancel: () => ended.resolve({ code: GRPC.CANCELLED, details: 'given up' }),
     describe: ({ details }) => new EtcdError('etcd.failed', details),
     revision: clusterRevision,
+    probes: { watched: () => Promise.resolve(true), others: () => [], abandon: () => undefined },
   };
   const reported: [bigint, number][] = [];
   const revisionNow = () => Promise.resolve(clusterRevision);

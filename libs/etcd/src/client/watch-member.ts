@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cancelledError } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
+import { type MemberProbes, waitUntilMemberFreezes } from './frozen-member.ts';
 import { GRPC, type GrpcStatus } from './grpc/call.ts';
 import { readMessages } from './grpc/read-messages.ts';
+import { type Member } from './member-types.ts';
 import { decodeWatchResponse, type WatchedEvent, type WatchResponse } from './wire/watch-messages.ts';
 
 export interface WatchOptions {
@@ -28,6 +30,8 @@ export interface WatchOptions {
   readonly onClusterRevision?: ((revision: bigint, time: Date) => void) | undefined;
   /** Called before the watch resumes after an interruption, once a member can be reached. Its error counts as the watch's own. */
   readonly beforeResume?: (() => Promise<void>) | undefined;
+  /** Called when the watch moves to another member, with the error that ended it at the previous one. */
+  readonly onMemberChange?: ((member: Member, cause: EtcdError) => void) | undefined;
 }
 
 export interface MemberWatchOptions extends WatchOptions {
@@ -55,6 +59,7 @@ export interface WatchCall {
   readonly describe: (status: GrpcStatus) => EtcdError;
   /** The cluster's revision just before the watch started. */
   readonly revision: bigint;
+  readonly probes: MemberProbes;
 }
 
 export const LAG_TIMEOUT_MS = 10_000;
@@ -82,10 +87,10 @@ export async function* watchMember(
   // Some releases lose deletions at the compaction revision itself. Starting one revision earlier makes the
   // watch fail in that case.
   const call = await start(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
-  const { endpoint, answer, cancel } = call;
+  const { endpoint, answer, cancel, probes } = call;
   const position = new WatchProgress(from, before);
   const over = new AbortController();
-  let lag: EtcdError | undefined;
+  let failure: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
   try {
     if (signal?.aborted === true) throw cancelledError(signal);
@@ -95,12 +100,21 @@ export async function* watchMember(
       );
     }
     const cancelLaggingWatch = (): void => {
-      lag = laggingError(endpoint, position.last, lagTimeoutMs);
+      failure ??= laggingError(endpoint, position.last, lagTimeoutMs);
       cancel();
     };
     const asked = { clusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
     waitUntilMemberLags(position, asked, over.signal).then(cancelLaggingWatch, () => undefined);
-    for await (const message of readMessages(answer, MAX_MESSAGE_BYTES)) {
+    const abandonFrozenMember = (error: EtcdError): void => {
+      failure = error;
+      probes.abandon(error);
+      cancel();
+    };
+    waitUntilMemberFreezes(endpoint, probes, () => position.heardAt, over.signal).then(
+      abandonFrozenMember,
+      () => undefined,
+    );
+    for await (const message of readMessages(position.trackArrivals(answer), MAX_MESSAGE_BYTES)) {
       const response = decodeWatchResponse(message);
       if (response.compactRevision > 0n) throw compactedError(endpoint, from, response.compactRevision);
       if (response.isCanceled) {
@@ -113,7 +127,7 @@ export async function* watchMember(
         if (options.fragments === true && whole.events.length > 0 && whole.revision > call.revision) return;
       }
     }
-    throw lag ?? call.describe(await call.status);
+    throw failure ?? call.describe(await call.status);
   } finally {
     over.abort();
     signal?.removeEventListener('abort', cancel);
@@ -127,6 +141,7 @@ class WatchProgress {
   last: bigint;
   /** True while the watch is waiting for the member, and false while it is waiting for its consumer. */
   isAwaited = true;
+  #receivedAt = performance.now();
   readonly #from: bigint;
   /** The changes of revision `from - 1` that have not been matched yet, or undefined if they are unknown. */
   readonly #before: IterableIterator<Uint8Array> | undefined;
@@ -142,6 +157,19 @@ class WatchProgress {
     this.#from = from;
     this.#before = before?.values();
     this.last = from - 1n;
+  }
+
+  /** The `performance.now()` since which the watch has been waiting for the member's next bytes. */
+  get heardAt(): number {
+    return this.isAwaited ? this.#receivedAt : performance.now();
+  }
+
+  /** Notes each part of the stream, because one large response can take long to arrive. */
+  async *trackArrivals(answer: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
+    for await (const part of answer) {
+      this.#receivedAt = performance.now();
+      yield part;
+    }
   }
 
   /** Adds a response and returns the revisions that it completes. */

@@ -1,0 +1,77 @@
+/*
+ * Tells a frozen member from an idle or a busy one, while a watch receives nothing.
+ *
+ * HTTP/2 pings cannot do that quickly, because etcd disconnects a client that sends more than one in five seconds. The probe is a request
+ * that a member answers from memory, so a slow disk, a HashKV, a defragmentation or an election does not delay it.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { unlessAborted, withTimeoutOr } from '@etcd-kloset/timing';
+import { EtcdError } from './etcd-error.ts';
+
+/** The watched member is probed after it has sent nothing for this long. */
+const QUIET_MS = 1500;
+/** The other members are probed if it has not answered after this long. */
+const ANSWER_MS = 1000;
+/** It gets this long to answer after another member has, because the delay may have been in this process or its network. */
+const GRACE_MS = 500;
+/** How often the watch of a single voter checks whether the client has learned of others. */
+const SINGLE_VOTER_MS = 60_000;
+
+/** Resolves to whether a member has answered. */
+export type Probe = () => Promise<boolean>;
+
+export interface MemberProbes {
+  readonly watched: Probe;
+  /** Returns a probe for each other voter. */
+  readonly others: () => readonly Probe[];
+  /** Moves all calls away from the watched member. */
+  readonly abandon: (error: EtcdError) => void;
+}
+
+/**
+ * Resolves to an error once the watched member answers nothing while another voter does. It rejects when the signal is aborted.
+ *
+ * @param heardAt returns the `performance.now()` at which the watch last had no reason to wait for the member
+ */
+export async function waitUntilMemberFreezes(
+  endpoint: string,
+  probes: MemberProbes,
+  heardAt: () => number,
+  signal: AbortSignal,
+): Promise<EtcdError> {
+  let probedAt = -Infinity;
+  for (;;) {
+    const dueInMs =
+      probes.others().length === 0
+        ? SINGLE_VOTER_MS
+        : Math.max(heardAt(), probedAt) + QUIET_MS - performance.now();
+    if (dueInMs > 0) {
+      await sleep(dueInMs, undefined, { signal });
+      continue;
+    }
+    const silentSince = heardAt();
+    if ((await unlessAborted(isOnlyMemberSilent(probes), signal)) && heardAt() === silentSince)
+      return new EtcdError(
+        'etcd.timeout',
+        `${endpoint} has stopped answering, although other members answer.`,
+        {
+          advice: 'Check whether this member, its host or its network hangs.',
+          retryable: true,
+          context: { endpoint },
+        },
+      );
+    probedAt = performance.now();
+  }
+}
+
+async function isOnlyMemberSilent({ watched, others }: MemberProbes): Promise<boolean> {
+  const answer = watched();
+  const answersWithin = (ms: number): Promise<boolean> => withTimeoutOr(answer, ms, () => false);
+  if (await answersWithin(ANSWER_MS)) return false;
+  const otherAnswer = Promise.withResolvers<boolean>();
+  const asked = others().map(async (probe) => {
+    if (await probe()) otherAnswer.resolve(true);
+  });
+  Promise.all(asked).then(() => otherAnswer.resolve(false), otherAnswer.reject);
+  return (await otherAnswer.promise) && !(await answersWithin(GRACE_MS));
+}

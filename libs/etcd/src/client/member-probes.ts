@@ -1,0 +1,46 @@
+import { type Session } from './auth-session.ts';
+import { type Endpoint } from './endpoint.ts';
+import { EtcdError } from './etcd-error.ts';
+import { type MemberProbes } from './frozen-member.ts';
+import { type MemberDirectory } from './member-directory.ts';
+import { type Member } from './member-types.ts';
+import { MEMBER_LIST } from './wire/messages.ts';
+
+/** Creates the probes for the watch of a member at an endpoint. */
+export function createMemberProbes(
+  session: Session,
+  directory: MemberDirectory,
+  member: Member,
+  endpoint: Endpoint,
+): MemberProbes {
+  let replacement: Endpoint | undefined;
+  const ask = (target: Endpoint) => session.call(target, MEMBER_LIST, { linearizable: false });
+  const probeOther = async (other: Member): Promise<boolean> => {
+    const target = await directory.findEndpoint(other);
+    directory.requireExpectedMember(target, other, (await ask(target)).header);
+    replacement = target;
+    return true;
+  };
+  return {
+    // A refusal is an answer too.
+    watched: () =>
+      ask(endpoint).then(
+        () => true,
+        () => endpoint.answers === true,
+      ),
+    others: () =>
+      (directory.members ?? [])
+        .filter(({ id, isLearner }) => id !== member.id && !isLearner)
+        .map(
+          (other) => () =>
+            probeOther(other).catch((error: unknown) => {
+              if (error instanceof EtcdError) return false;
+              throw error;
+            }),
+        ),
+    abandon(error) {
+      session.preferred = replacement;
+      directory.suspend(member, endpoint, error);
+    },
+  };
+}
