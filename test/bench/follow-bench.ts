@@ -1,13 +1,16 @@
 /**
- * Measures the cost of continuous backup and of incremental snapshots. `--clusters=0` or `--hours=0` skips that part.
+ * Measures the cost of continuous backup and of incremental snapshots, the loss in a crash, and the pause when a member freezes.
+ * A value of 0 for `--clusters`, `--hours`, `--kills` or `--freezes` skips that part.
  *
- *   npm run bench -- follow [--clusters=300] [--etcds=10] [--minutes=3] [--writes=2] [--hours=4] [--megabytes=400] [--etcd=3.5]
+ *   npm run bench -- follow [--clusters=300] [--etcds=10] [--members=1] [--interval=60] [--minutes=3] [--writes=2]
+ *     [--hours=4] [--kills=50] [--freezes=6] [--megabytes=400] [--etcd=3.5]
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lastRuns } from '@etcd-kloset/jobs';
 import { EtcdCluster, type EtcdVersion, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
+import { measureFreezes, measureKills } from './follow-faults.ts';
 import { measureIncrementalSnapshots } from './incremental-snapshots.ts';
 import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
 
@@ -18,6 +21,9 @@ for (const program of [['apps/cli/build.ts'], ['tools/build-services.ts', ...OTH
 await requireEtcd('3.5', console.log);
 const hours = numberOption('hours', 4);
 if (hours > 0) await measureIncrementalSnapshots(hours, String(numberOption('etcd', 3.5)) as EtcdVersion);
+const [kills, freezes] = [numberOption('kills', 50), numberOption('freezes', 6)];
+if (kills > 0) await measureKills(kills, numberOption('megabytes', 400));
+if (freezes > 0) await measureFreezes(freezes, numberOption('megabytes', 400));
 if (numberOption('clusters', 300) > 0) await followManyClusters();
 
 /** Measures one follower process with many clusters. A few etcds stand in for them, each under many names. */
@@ -25,12 +31,13 @@ async function followManyClusters(): Promise<void> {
   const [clusters, count] = [numberOption('clusters', 300), numberOption('etcds', 10)];
   const [minutes, writes] = [numberOption('minutes', 3), numberOption('writes', 2)];
   const redisServer = await requireRedis(console.log);
-  const etcds = await Promise.all(Array.from({ length: count }, () => EtcdCluster.start()));
+  const members = numberOption('members', 1);
+  const etcds = await Promise.all(Array.from({ length: count }, () => EtcdCluster.start({ members })));
   const names = Array.from({ length: clusters }, (_, index) => `cluster-${index}`);
   const clusterDefinition = (index: number) => ({
     store: 'main',
     endpoints: [...etcds[index % count]!.endpoints],
-    follow: '1m',
+    follow: `${numberOption('interval', 60)}s`,
   });
   const system = await TestSystem.start({
     redisServer,

@@ -1,0 +1,34 @@
+import path from 'node:path';
+import { buildOnce, churnKubeHour, EtcdCluster, fillKube, run } from '@etcd-kloset/testing';
+
+const FLAGS = ['--quota-backend-bytes=8000000000', '--election-timeout=1000'];
+
+/** Starts a cluster on a Kubernetes-like database, which is generated once and then kept in the cache folder. */
+export async function startClusterOnKeptDatabase(megabytes: number, members: number): Promise<EtcdCluster> {
+  const folder = await buildOnce(`kube-${megabytes}mb`, (into) =>
+    generateSnapshot(megabytes, path.join(into, 'snapshot.db')),
+  );
+  const cluster = await EtcdCluster.start({ members, flags: FLAGS });
+  const peers = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
+  for (const member of cluster.members) {
+    await member.kill();
+    await member.removeData();
+    await run(cluster.tools.etcdutl!, [
+      ...['snapshot', 'restore', path.join(folder, 'snapshot.db'), '--data-dir', member.dataDir],
+      ...['--name', member.name, '--initial-advertise-peer-urls', member.peerUrl, '--initial-cluster', peers],
+    ]);
+  }
+  await Promise.all(cluster.members.map((member) => member.start()));
+  return cluster;
+}
+
+async function generateSnapshot(megabytes: number, file: string): Promise<void> {
+  const cluster = await EtcdCluster.start({ flags: FLAGS });
+  try {
+    const client = await cluster.client();
+    await churnKubeHour(client, await fillKube(client, { targetBytes: megabytes * 1e6 }));
+    await cluster.etcdctl(['snapshot', 'save', file]);
+  } finally {
+    await cluster.stop();
+  }
+}
