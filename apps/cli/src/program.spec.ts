@@ -31,6 +31,19 @@ async function help(command: string): Promise<string> {
   return text;
 }
 
+it.each([
+  ['follow --interval 999ms', 'is less than 1s'],
+  ['follow --hash-interval 1s', 'is less than 10s'],
+  ['setup --interval 999ms', 'is less than 1s'],
+  ['setup --interval 2m', 'is more than 1m'],
+])('%s is refused', async (line, message) => {
+  await expect(parse(line)).rejects.toThrow(message);
+});
+
+it.each(['follow', 'setup'])('%s accepts an interval of one second', async (command) => {
+  expect((await parse(`${command} --interval 1s`))['interval']).toBe(1000);
+});
+
 describe('former option names', () => {
   it.each([
     ['backup', '--store-patience 2s', 'retryTimeout', 2000],

@@ -176,7 +176,7 @@ spec:
                   description: 'The recovery point objective (RPO): the maximum age of the newest verified snapshot. An event and a metric report a miss.'
                 followSeconds:
                   type: integer
-                  minimum: 10
+                  minimum: 1
                   maximum: 3600
                   description: 'Enables continuous backup: a `follower` stores all changes at this interval. Default: off.'
                 labels:

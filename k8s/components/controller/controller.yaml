@@ -100,7 +100,7 @@ spec:
                 followSeconds:
                   description: 'Enables continuous backup: a `follower` stores all changes at this interval. Default: off.'
                   maximum: 3600
-                  minimum: 10
+                  minimum: 1
                   type: integer
                 fullEverySeconds:
                   description: 'The interval between full snapshots. Backups in between are incremental. Default: every backup is full.'

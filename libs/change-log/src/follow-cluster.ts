@@ -95,7 +95,7 @@ async function storeSegments(
       pending.remove(next);
     }
   };
-  for (let intervalMs = firstIntervalMs; ; intervalMs = everyMs) {
+  for (let intervalMs = Math.min(firstIntervalMs, everyMs); ; intervalMs = everyMs) {
     await pending.waitUntilDue(intervalMs, ended);
     if (pending.oldestReadySegment() === undefined) break;
     try {

@@ -21,7 +21,7 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   readonly backUp: (revision: number) => Promise<Pick<SnapshotSummary, 'revision' | 'etcd'>>;
   /** How often buffered changes are stored. */
   readonly everyMs: number;
-  /** When the first changes are stored. Default: `everyMs`. */
+  /** When the first changes are stored, if that is sooner than `everyMs`. */
   readonly firstIntervalMs?: number | undefined;
   /** How often the members are asked for a HashKV if no compaction provides one. Default: one hour. */
   readonly hashIntervalMs?: number | undefined;

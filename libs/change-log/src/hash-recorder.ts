@@ -7,6 +7,9 @@ import {
 import { type FollowOptions } from './follow-options.ts';
 import { type PendingSegments } from './pending-segments.ts';
 
+/** Short intervals add no load on etcd, because the follower still looks for a compaction only this often. */
+const MIN_CHECK_MS = 10_000;
+
 /** Records etcd's compactions and hashes for one chain. A restore leaves out the compacted rows, and is verified against the hashes. */
 export class HashRecorder {
   readonly #options: FollowOptions;
@@ -30,7 +33,10 @@ export class HashRecorder {
    * @param isUninterrupted whether the watch has continued since this call. Otherwise etcd may have answered about another history.
    */
   collectIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {
-    if (this.#isCollecting || performance.now() - this.#checkedAt < this.#options.everyMs) return;
+    const { everyMs } = this.#options;
+    // Only programs that compress time, such as benchmarks, can set an interval under a second.
+    const checkMs = everyMs < 1000 ? everyMs : Math.max(everyMs, MIN_CHECK_MS);
+    if (this.#isCollecting || performance.now() - this.#checkedAt < checkMs) return;
     this.#checkedAt = performance.now();
     this.#isCollecting = true;
     this.#pending.expectHashes(

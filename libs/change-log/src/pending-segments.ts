@@ -18,8 +18,9 @@ import { type WatchedRows } from './watch-events-to-rows.ts';
 const FULL_SEGMENT_BYTES = 8 * 1024 * 1024;
 /** The follower stops reading from etcd while this much is buffered. */
 const MAX_BUFFERED_BYTES = 64 * 1024 * 1024;
-/** Hashes that take longer than this go into the next segment. */
+/** Hashes go into a later segment if they take longer than this, or than this share of the interval. */
 const HASH_WAIT_MS = 2000;
+const HASH_WAIT_SHARE = 0.2;
 
 /** The queue of received changes that are not stored yet. The last segment is open; the others are ready to be stored. */
 export class PendingSegments {
@@ -36,6 +37,8 @@ export class PendingSegments {
   #head: { readonly revision: number; readonly atMs: number } | undefined;
   /** The last time at which a closed segment says that the follower was up to date. */
   #recordedUpToDateAt = 0;
+  /** The `performance.now()` at which the last segment was closed. The next interval begins then, so it includes the upload. */
+  #closedAt = performance.now();
 
   /** @param everyMs how often buffered changes are stored */
   constructor(budget?: SharedMemoryBudget, clock = new FollowerClock(), everyMs = 0) {
@@ -176,6 +179,7 @@ export class PendingSegments {
     const nextRecordBy = this.#clock.storeNow() + this.#heartbeats.recordSegment(open.revisions.length > 0);
     open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy };
     open.closedAtMs = this.#clock.now();
+    this.#closedAt = performance.now();
     this.#recordedUpToDateAt = open.liveness.upToDateAt ?? this.#recordedUpToDateAt;
     this.#closed.push(open);
     this.#open = open.createNextSegment();
@@ -195,12 +199,19 @@ export class PendingSegments {
   /** Waits until a segment should be stored: after the interval if anything is buffered, or earlier if a segment is full. */
   async waitUntilDue(intervalMs: number, signal: AbortSignal): Promise<void> {
     const time = new AbortController();
-    const timer = setTimeout(() => time.abort(), intervalMs);
+    const timer = setTimeout(
+      () => time.abort(),
+      Math.max(0, this.#closedAt + intervalMs - performance.now()),
+    );
     await this.#waitUntil(() => this.#closed.length > 0, AbortSignal.any([signal, time.signal]));
     clearTimeout(timer);
     await this.#waitUntil(() => this.#bytes > 0 || this.#closed.length > 0, signal);
     if (this.#closed.length === 0 && !signal.aborted)
-      await withTimeoutOr(this.#expectedHashes, HASH_WAIT_MS, () => undefined);
+      await withTimeoutOr(
+        this.#expectedHashes,
+        Math.min(HASH_WAIT_MS, HASH_WAIT_SHARE * intervalMs),
+        () => undefined,
+      );
     // While the store is unavailable the open segment keeps growing, which avoids many small objects.
     if (this.#closed.length === 0) this.closeOpenSegment();
   }

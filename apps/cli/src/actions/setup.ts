@@ -62,7 +62,14 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
   const repeated = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
   if (repeated !== undefined) throw new UsageError(`${repeated} is named twice.`, 'Name each host once.');
   const [mode, otherMode] = (['check', 'remove'] as const).filter((name) => options[name] === true);
-  const changes = ['heartbeat', 'notify', 'hostCredentials', 'allowDelete', ...Object.keys(retentionOptions)];
+  const changes = [
+    'interval',
+    'heartbeat',
+    'notify',
+    'hostCredentials',
+    'allowDelete',
+    ...Object.keys(retentionOptions),
+  ];
   const conflict =
     otherMode ?? changes.find((name) => sourceOf(name as keyof typeof options) === 'command line');
   if (mode !== undefined && conflict !== undefined)

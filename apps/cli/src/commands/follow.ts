@@ -19,14 +19,14 @@ export const followOptions = {
   interval: withFormerName(
     'every',
     withDefault(
-      value('TIME', 'how often to store the new changes, at least 10s (default: 1m)', parseInterval),
+      value('TIME', 'how often to store the new changes, at least 1s (default: 1m)', parseInterval),
       60_000,
     ),
   ),
   hashInterval: value(
     'TIME',
     'how often to request a hash from etcd if no compaction provides one, at least 10s (default: 1h)',
-    parseInterval,
+    (text) => parseInterval(text, 10),
   ),
   ...labelAndAttachOptions,
   proof: backupOptions.proof,
@@ -36,9 +36,9 @@ export const followOptions = {
   quiet: outputOptions.quiet,
 } as const;
 
-function parseInterval(text: string): number {
+export function parseInterval(text: string, minSeconds = 1): number {
   const ms = parseTimeout(text);
-  if (ms < 10_000) throw new Error('is less than 10s');
+  if (ms < minSeconds * 1000) throw new Error(`is less than ${minSeconds}s`);
   return ms;
 }
 

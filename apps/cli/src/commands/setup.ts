@@ -10,6 +10,7 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { defineCommand } from './command.ts';
+import { parseInterval } from './follow.ts';
 import { forgetOptions } from './forget.ts';
 import { agentOptions, recoverOptions } from './recover.ts';
 import { statusOptions } from './status.ts';
@@ -35,6 +36,11 @@ export const setupOptions = {
   notify: value('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
     completes: 'file',
   }),
+  interval: value(
+    'TIME',
+    'how often continuous backup stores the new changes, from 1s to 1m (default: 1m)',
+    parseHostInterval,
+  ),
   hostCredentials: value(
     'FILE',
     "the AWS credentials file for the hosts (default: keep theirs, or copy this machine's access key)",
@@ -55,6 +61,13 @@ export const setupOptions = {
   ...ownerKeyOptions,
   ...outputOptions,
 } as const;
+
+/** The hosts' thresholds for an alarm and for a takeover assume a segment every minute. */
+function parseHostInterval(text: string): number {
+  const ms = parseInterval(text);
+  if (ms > 60_000) throw new Error('is more than 1m');
+  return ms;
+}
 
 export const setup = defineCommand({
   name: 'setup',

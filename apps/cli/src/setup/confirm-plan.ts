@@ -69,6 +69,7 @@ function formatPlan(plan: Plan): string {
   const generated = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
   const otherMembers = listOtherMembers(hosts.map(({ member }) => member));
   const clusterState = survey.clusters.includes(cluster ?? '') ? 'its backups continue' : 'new in the store';
+  const interval = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
   const origins = {
     kept: 'those that the hosts have',
     given: 'those of --host-credentials',
@@ -91,7 +92,7 @@ function formatPlan(plan: Plan): string {
         'backups',
         role === 'retention'
           ? undefined
-          : 'a snapshot every hour and continuous backup, by one host at a time',
+          : `a snapshot every hour and continuous backup${interval}, by one host at a time`,
       ],
       [
         'retention',

@@ -41,6 +41,7 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
     ETCD_KLOSET_STORE: access.address,
     ETCD_KLOSET_STORE_ID: bundle.store,
     ETCD_KLOSET_CLUSTER: cluster,
+    ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
     ...access.variables,
     ...member?.variables,
     ...Object.fromEntries(Object.entries(DEFAULT_VARIABLES).filter(([name]) => !(name in host.variables))),

@@ -89,6 +89,12 @@ describe('the files of a host', () => {
     expect(buildHostFiles(PLAN, installed, addEpoch(bundle)).config['writer.key']).toContain('key epoch 2');
   });
 
+  it('set the interval of continuous backup only if one was chosen', () => {
+    const readVariables = (host: PlannedHost) => buildHostFiles(PLAN, host, bundle).config['backup.env'];
+    expect(readVariables({ ...HOST, interval: '1s' })).toMatch(/^ETCD_KLOSET_INTERVAL=1s$/m);
+    expect(readVariables(HOST)).not.toContain('ETCD_KLOSET_INTERVAL');
+  });
+
   it('include no key if the host has a key command', () => {
     const host = { ...HOST, variables: { ETCD_KLOSET_KEY_COMMAND: 'vault kv get' } };
     expect(Object.keys(buildHostFiles(PLAN, host, bundle).config)).toEqual(['setup.json', 'backup.env']);

@@ -23,6 +23,8 @@ export interface PlannedHost extends Host {
   /** Undefined with `--retention-only`. */
   readonly member: ClusterMember | undefined;
   readonly access: StoreAccess;
+  /** The interval of continuous backup, as `follow` takes it. Undefined for the default. */
+  readonly interval: string | undefined;
 }
 
 export interface Plan {
@@ -67,7 +69,12 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const wasAllowed = survey.bundle !== undefined && installed?.mayDeleteFrom === survey.bundle.store;
   return {
     role,
-    hosts: hosts.map((host, index) => ({ ...host, member: members[index], access: accesses[index]! })),
+    hosts: hosts.map((host, index) => ({
+      ...host,
+      member: members[index],
+      access: accesses[index]!,
+      interval: role === 'member' ? chooseInterval(session, [host, ...hosts]) : undefined,
+    })),
     address,
     survey,
     cluster,
@@ -85,6 +92,12 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
 
 export function isConfigured({ variables }: Host): boolean {
   return Boolean(variables['ETCD_KLOSET_STORE']);
+}
+
+/** @param hosts the host itself first. A new host takes the interval of the others. */
+function chooseInterval({ options }: Session, hosts: readonly Host[]): string | undefined {
+  if (options.interval !== undefined) return `${options.interval / 1000}s`;
+  return hosts.flatMap(({ variables }) => variables['ETCD_KLOSET_INTERVAL'] || [])[0];
 }
 
 function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {

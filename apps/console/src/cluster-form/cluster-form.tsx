@@ -224,7 +224,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           <NativeSelect
             label="Store changes every"
             description="A disaster can lose the changes of one interval."
-            data={[...new Set(['10s', '30s', '1m', '5m', values.interval])]}
+            data={[...new Set(['1s', '10s', '30s', '1m', '5m', values.interval])]}
             maw={320}
             {...bind('interval')}
           />

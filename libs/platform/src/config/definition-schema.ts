@@ -103,7 +103,7 @@ export const clusterDefinitionSchema = z.strictObject({
     .min(60)
     .max(366 * DAY_SECONDS)
     .optional(),
-  followSeconds: z.number().int().min(10).max(3600).optional(),
+  followSeconds: z.number().int().min(1).max(3600).optional(),
   labels: labelsSchema.default({}),
   proof: z.enum(PROOF_SCOPES).default('all'),
   requireProof: z.boolean().default(false),

@@ -73,7 +73,7 @@ const clusterFileSchema = z.strictObject({
     description:
       'The recovery point objective (RPO): the maximum age of the newest verified snapshot. An event and a metric report a miss.',
   }),
-  follow: duration('10s', '1h')
+  follow: duration('1s', '1h')
     .optional()
     .meta({
       description:
