@@ -19,13 +19,13 @@ function bootstrapWith(npm: string): SpawnSyncReturns<string> {
   }
 }
 
-it("installs the packages without npm's warnings", () => {
+it("the bootstrap script installs the packages without npm's warnings", () => {
   const { status, stdout } = bootstrapWith('echo "$@"');
   expect(status).toBe(0);
   expect(stdout).toMatch(/^Installing packages .*\nci .*--loglevel=error\n$/);
 });
 
-it('shows the errors of a failed installation, and fails', () => {
+it('the bootstrap script shows the errors of a failed installation, and fails', () => {
   const { status, stderr } = bootstrapWith('echo "npm error code E404" >&2; exit 1');
   expect({ status, stderr }).toEqual({
     status: 1,

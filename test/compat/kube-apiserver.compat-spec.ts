@@ -55,7 +55,7 @@ for (const version of testedEtcdVersions('3.5')) {
       describe.each([
         ['with the default prefix', USUAL],
         ["with OpenShift's prefix", OPENSHIFT],
-      ])('%s', (_, settings) => {
+      ])('that runs %s', (_, settings) => {
         let past: Past;
 
         beforeAll(async () => {

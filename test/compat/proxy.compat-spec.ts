@@ -20,7 +20,7 @@ import { runCommand, runJson } from '../e2e/support/command.ts';
 const folder = temporaryFolder();
 const tools = Promise.all([requireTinyproxy(), requireMinio(), requireEtcd()]);
 
-await describeWith(tools, 'through tinyproxy', ([proxyProgram, minioProgram]) => {
+await describeWith(tools, 'through tinyproxy,', ([proxyProgram, minioProgram]) => {
   let proxy: Tinyproxy;
   let minio: MinioServer;
   let etcd: EtcdCluster;

@@ -107,7 +107,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
   describe.each([
     ['on the host', [...LOCAL, '--drop-other-members']],
     ['over ssh', SSH],
-  ])('%s', (_, where) => {
+  ])('when it runs %s', (_, where) => {
     const staging = ['latest', '--cluster', 'staging', ...where, '--yes'];
 
     it.each([

@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'requests that come slowly', (redisServer) =>
     return parseAnswer(answer);
   }
 
-  it('end with a problem, headers and bodies, and hold up nobody', async () => {
+  it('time out with a problem response in their headers or bodies, and delay no other request', async () => {
     const post = { method: 'POST', key: system.apiKey };
     const beginnings = {
       headers: 'GET /v1/version HTTP/1.1\r\nHost: x\r\nX: ',

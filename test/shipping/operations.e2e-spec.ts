@@ -93,7 +93,7 @@ describe('the pages on the services', () => {
   });
 });
 
-describe('pages', () => {
+describe('the pages of the manual', () => {
   const pages = [
     'README.md',
     ...globSync('docs/{,kubernetes/,stores/,services/,reference/}*.md', { cwd: inRepository() }),

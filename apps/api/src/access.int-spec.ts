@@ -10,7 +10,7 @@ import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
 
-await describeWith(tools, 'access', ([program]) => {
+await describeWith(tools, 'access control of the API:', ([program]) => {
   let redis: RedisServer;
   let etcd: EtcdCluster;
   let store: TestStore;
@@ -86,7 +86,7 @@ await describeWith(tools, 'access', ([program]) => {
   });
 
   it.each(guarded.filter(({ role }) => role !== 'viewer'))(
-    '$method $path refuses every role that may not',
+    '$method $path refuses every role that lacks the required one',
     async ({ role: needed, ...rest }) => {
       const route = { ...rest, role: needed };
       const others = ROLES.filter(
@@ -99,7 +99,7 @@ await describeWith(tools, 'access', ([program]) => {
   );
 
   it.each(guarded.filter(({ path }) => /\{(cluster|job|snapshot)\}/.test(path)))(
-    '$method $path has nothing of another team’s',
+    '$method $path refuses the clusters, jobs and snapshots of another team',
     async (route) => {
       const { status, code } = await ask(route, as(route.role === 'reader' ? 'red-reader' : 'red-admin'));
       // Replacing another team's cluster is refused without revealing anything about it.
@@ -120,7 +120,7 @@ await describeWith(tools, 'access', ([program]) => {
     },
   );
 
-  it('lists nothing of another team', async () => {
+  it('lists no cluster, job or snapshot of another team', async () => {
     const lists = ['listJobs', 'listSnapshots', 'listSchedules'] as const;
     const names = async (operation: (typeof lists)[number], key: KeyName): Promise<string[]> => {
       const { body } = await call(api, operation, 200, { key });
@@ -277,7 +277,7 @@ await describeWith(tools, 'access', ([program]) => {
     for (const token of Object.values(api.tokens)) expect(log).not.toContain(token);
   });
 
-  describe('to the queue dashboard', () => {
+  describe('access to the queue dashboard', () => {
     const basic = (password: string): Record<string, string> => ({
       authorization: `Basic ${Buffer.from(`admin:${password}`).toString('base64')}`,
     });

@@ -161,7 +161,7 @@ await describeWith(requireRedis(), 'clusters over the API', (program) => {
     }
   });
 
-  it('are validated', async () => {
+  it('are refused with the name of the invalid field', async () => {
     const refusals: [object, string][] = [
       [{ name: '..' }, 'body.name'],
       [{ store: 'nowhere' }, 'body.store'],

@@ -11,7 +11,7 @@ import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
 const definition = { store: 'main', endpoints: ['http://127.0.0.1:1'] };
 
-await describeWith(requireRedis(), 'HTTP', (program) => {
+await describeWith(requireRedis(), 'over HTTP,', (program) => {
   let redis: RedisServer;
   let store: TestStore;
   let api: TestApi;
@@ -30,7 +30,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     store.remove();
   });
 
-  it('reports a clear error if its port is in use', async () => {
+  it('the API reports a clear error if its port is in use', async () => {
     const port = Number(new URL(api.url).port);
     const second = startTestApi({
       redisUrl: redis.url,
@@ -81,16 +81,21 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     return text(socket);
   }
 
-  describe('a body', () => {
+  describe('a request body', () => {
     it.each([
-      ['that is no JSON', '{"name":', 400, 'http.malformed'],
+      ['that is not JSON', '{"name":', 400, 'http.malformed'],
       ['that is empty', '', 400, 'http.malformed'],
-      ['that is no UTF-8', new Uint8Array([0x22, 0xff, 0x22]), 400, 'http.malformed'],
+      ['that is not UTF-8', new Uint8Array([0x22, 0xff, 0x22]), 400, 'http.malformed'],
       ['that is nested too deep', `{"labels":${'['.repeat(5000)}${']'.repeat(5000)}}`, 400, 'http.malformed'],
       ['that is too large', JSON.stringify({ name: 'x'.repeat(20_000) }), 413, 'http.too-large'],
-      ['that is something else', '[]', 422, 'http.bad-body'],
-      ['that lacks something', '{"name":"x"}', 422, 'http.bad-body'],
-      ['that has too much', JSON.stringify({ ...definition, name: 'x', surprise: 1 }), 422, 'http.bad-body'],
+      ['that is not an object', '[]', 422, 'http.bad-body'],
+      ['that lacks a required field', '{"name":"x"}', 422, 'http.bad-body'],
+      [
+        'that has an unknown field',
+        JSON.stringify({ ...definition, name: 'x', surprise: 1 }),
+        422,
+        'http.bad-body',
+      ],
       ['with a prototype', '{"__proto__":{"role":"admin"},"name":"x"}', 422, 'http.bad-body'],
     ])('%s is refused', async (_, body, status, code) => {
       expect(await ask('/v1/clusters', post(body))).toMatchObject({ status, code });
@@ -151,7 +156,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
       ['that is not served', '/v1/nothing', 404, 'http.no-such-route'],
       ['that is served with other capitals', '/v1/Clusters', 404, 'http.no-such-route'],
       ['that is served without a slash at the end', '/v1/clusters/', 404, 'http.no-such-route'],
-      ['of nothing that ever was', `/v1/jobs/${crypto.randomUUID()}`, 404, 'job.not-found'],
+      ['of an unknown job', `/v1/jobs/${crypto.randomUUID()}`, 404, 'job.not-found'],
       ['with something that is no id', '/v1/jobs/1', 400, 'http.bad-parameter'],
       ['with a name that is too long', `/v1/clusters/${'x'.repeat(201)}`, 400, 'http.bad-parameter'],
       ['with a parameter that is no number', '/v1/clusters?limit=ten', 400, 'http.bad-parameter'],
@@ -197,14 +202,14 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     });
   });
 
-  it('that cannot be parsed gets a problem response', async () => {
+  it('a request that cannot be parsed gets a problem response', async () => {
     expect(await raw('what?\r\n\r\n')).toMatch(/^HTTP\/1.1 400 [^]*"code":"http.malformed"/);
     expect(await raw(`GET / HTTP/1.1\r\nHost: x\r\nA: ${'x'.repeat(20_000)}\r\n\r\n`)).toMatch(
       /^HTTP\/1.1 431 [^]*"code":"http.headers-too-large"/,
     );
   });
 
-  it('sends security headers and disables caching', async () => {
+  it('the API sends security headers and disables caching', async () => {
     const { headers } = (await ask('/v1/version')).answer;
     expect(headers.get('content-security-policy')).toBe("default-src 'none';frame-ancestors 'none'");
     expect(headers.get('x-content-type-options')).toBe('nosniff');
@@ -213,7 +218,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     expect(headers.get('x-powered-by')).toBeNull();
   });
 
-  it('answers an unexpected error with a request id from the log, and no stack trace', async () => {
+  it('the API answers an unexpected error with a request id from the log, and no stack trace', async () => {
     // Put a value of the wrong type at the job's Redis key.
     const id = crypto.randomUUID();
     await api.boot.redis.client.set(`${api.boot.redis.prefix}:request:${id}`, 'not JSON');
@@ -227,7 +232,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     });
   });
 
-  it('serves its OpenAPI document', async () => {
+  it('the API serves its OpenAPI document', async () => {
     const answer = await fetch(`${api.url}/openapi.json`);
     const document = (await assertMatchesContract(
       ROUTES.find(({ path }) => path === '/openapi.json')!,
@@ -237,7 +242,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     expect(Object.keys(document.paths)).toEqual([...new Set(ROUTES.map(({ path }) => path))]);
   });
 
-  it('serves Swagger UI without external assets', async () => {
+  it('the API serves Swagger UI without external assets', async () => {
     const page = await fetch(`${api.url}/docs`);
     const html = await page.text();
     expect(page.headers.get('content-security-policy')).toContain("script-src 'self'");
@@ -253,7 +258,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     expect((await fetch(`${api.url}/docs/`)).status).toBe(404);
   });
 
-  it('serves health publicly, and metrics only to keys without a cluster limit', async () => {
+  it('the API serves health publicly, and metrics only to keys without a cluster limit', async () => {
     await call(api, 'readLive', 200);
     const { body } = await call(api, 'readReady', 200);
     expect(body.checks.redis).toEqual({ status: 'ok', critical: true });

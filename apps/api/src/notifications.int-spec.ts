@@ -165,7 +165,7 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     ]);
   });
 
-  it('are told once of an outage of the store or of Redis, although two replicas run', async () => {
+  it('get one notification for an outage of the store or of Redis, although two replicas run', async () => {
     const replica = await start();
     const movedFolder = `${store.url}-away`;
     await rename(store.url, movedFolder);

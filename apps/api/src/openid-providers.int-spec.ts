@@ -12,7 +12,7 @@ type OpenId = Partial<NonNullable<NonNullable<ConfigurationInput['api']>['openid
 const folder = temporaryFolder();
 const ADA = { email: 'ada@example.net', email_verified: true };
 
-await describeWith(requireRedis(), 'signing in at a provider that behaves like', (program) => {
+await describeWith(requireRedis(), 'signing in with a simulated OpenID Connect provider', (program) => {
   const provider = new IdentityProvider();
   const clientSecretFile = path.join(folder, 'secret');
   let redis: RedisServer;
@@ -86,7 +86,7 @@ await describeWith(requireRedis(), 'signing in at a provider that behaves like',
       { claims: { ...ADA, 'https://example.net/groups': ['ops'] } },
       { groupsClaim: 'https://example.net/groups' },
     ],
-  ])('%s works', async (_name, profile, openid) => {
+  ])('works for %s', async (_name, profile, openid) => {
     expect(await signIn(profile, openid)).toMatchObject({ key: { name: ADA.email, role: 'admin' } });
   });
 
@@ -116,7 +116,7 @@ await describeWith(requireRedis(), 'signing in at a provider that behaves like',
       { clientAuthentication: 'client_secret_post' },
       /invalid_client.*clientSecretFile/,
     ],
-  ])('%s is refused with the reason', async (_name, profile, openid, reason) => {
+  ])('is refused with the reason for %s', async (_name, profile, openid, reason) => {
     const problem = await signIn(profile, openid);
     expect(problem).toMatchObject({ status: 403 });
     expect(JSON.stringify(problem)).toMatch(reason);
@@ -126,16 +126,19 @@ await describeWith(requireRedis(), 'signing in at a provider that behaves like',
     ['Okta sends the browser to its logout', true, true],
     ['Okta leaves its session alone by default', true, false],
     ['Google has no logout', false, true],
-  ])('%s', async (_name, hasLogout, signOutAtProvider) => {
-    const browser = new Browser();
-    await signIn({ claims: { ...ADA, groups: ['ops'] }, hasLogout }, { signOutAtProvider }, browser);
-    const { answer } = await browser.open(`${api!.url}/v1/session`, { method: 'DELETE' });
-    const url = URL.parse(answer.headers.get('x-kloset-sign-out') ?? '');
-    const { id_token_hint: hint, ...query } = Object.fromEntries(url?.searchParams ?? []);
-    expect([answer.status, url?.pathname, query, hint && decodeJwt(hint).sub]).toEqual(
-      hasLogout && signOutAtProvider
-        ? [204, '/logout', { client_id: CLIENT.id, post_logout_redirect_uri: `${api!.url}/` }, 'ada']
-        : [204, undefined, {}, undefined],
-    );
-  });
+  ])(
+    'is followed by a sign-out at the provider only if that is supported and configured: %s',
+    async (_name, hasLogout, signOutAtProvider) => {
+      const browser = new Browser();
+      await signIn({ claims: { ...ADA, groups: ['ops'] }, hasLogout }, { signOutAtProvider }, browser);
+      const { answer } = await browser.open(`${api!.url}/v1/session`, { method: 'DELETE' });
+      const url = URL.parse(answer.headers.get('x-kloset-sign-out') ?? '');
+      const { id_token_hint: hint, ...query } = Object.fromEntries(url?.searchParams ?? []);
+      expect([answer.status, url?.pathname, query, hint && decodeJwt(hint).sub]).toEqual(
+        hasLogout && signOutAtProvider
+          ? [204, '/logout', { client_id: CLIENT.id, post_logout_redirect_uri: `${api!.url}/` }, 'ada']
+          : [204, undefined, {}, undefined],
+      );
+    },
+  );
 });

@@ -16,7 +16,7 @@ const folder = temporaryFolder();
 
 await describeWith(
   Promise.all([requireTinyproxy(), requireRedis()]),
-  'through tinyproxy',
+  'through the proxy tinyproxy,',
   ([proxyProgram, redisProgram]) => {
     const provider = new IdentityProvider();
     const { env } = process;

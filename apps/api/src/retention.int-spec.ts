@@ -111,7 +111,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     expect(isOrderSigned(known, { ...about, task: 'pin' }, signature, Date.now() + 2 * HOUR_MS)).toBe(false);
   });
 
-  it('returns the error of the store keeper', async () => {
+  it('returns the error of the maintenance worker', async () => {
     const error = new KlosetError('order.not-authentic', 'It was not signed.', {});
     const [job, answer] = await Promise.all([
       obeyOne(() => Promise.reject(error)),

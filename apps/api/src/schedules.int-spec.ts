@@ -13,7 +13,7 @@ const hourly = { cron: `${minute} * * * *`, timeZone: 'Europe/Berlin' };
 /** The request id that the first release put into scheduled jobs. */
 const TICK_REQUEST = '00000000-0000-4000-8000-000000000000';
 
-await describeWith(requireRedis(), 'schedules', (program) => {
+await describeWith(requireRedis(), 'backup schedules', (program) => {
   let redis: RedisServer;
   let store: TestStore;
   /** Two replicas, as in production. */

@@ -21,7 +21,7 @@ describe('a storage writer', () => {
   });
 });
 
-describe('copies', () => {
+describe('snapshot copies', () => {
   it('are made by the writer that serves the target store', () => {
     const targets = (storage: NonNullable<ConfigurationInput['workers']>['storage']): string[] =>
       servedTargets(

@@ -9,15 +9,15 @@ it.each([
   ['UTF-16 as PowerShell writes it', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
   ['UTF-16 without a byte-order mark', utf16],
   ['big-endian UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
-])('decodes %s', (_, bytes) => {
+])('decodeText decodes %s', (_, bytes) => {
   expect(decodeText(bytes)).toBe(TEXT);
 });
 
-it('returns undefined for text in a legacy code page', () => {
+it('decodeText returns undefined for text in a legacy code page', () => {
   expect(decodeText(Buffer.from(TEXT, 'latin1'))).toBeUndefined();
 });
 
-it('does not detect UTF-16 without a byte-order mark if guessing is disabled', () => {
+it('decodeText does not detect UTF-16 without a byte-order mark if guessing is disabled', () => {
   expect(decodeText(Buffer.from('key', 'utf16le'), { guess: false })).toBe('k\0e\0y\0');
 });
 
@@ -30,6 +30,6 @@ it.each([
   ['a\u200bb', ['contains invisible characters']],
   ['a–b', ['has a long dash']],
   ['Gro\u0308ße', []],
-])('reports likely copy-and-paste mistakes in %j', (secret, signs) => {
+])('the check of pasted text reports likely copy-and-paste mistakes in %j', (secret, signs) => {
   expect(findPasteMistakes(secret)).toEqual(signs);
 });

@@ -17,7 +17,7 @@ async function play(pid: number, words: readonly string[], open: readonly string
   for (const [at, file] of open.entries()) await symlink(file, path.join(folder, 'fd', String(at)));
 }
 
-it('finds the host processes that have a file open, under any path', async () => {
+it('the process scan finds the host processes that have a file open, under any path', async () => {
   const database = path.join(root, 'db');
   await writeFile(database, 'x');
   await symlink(database, path.join(root, 'in-a-container'));
@@ -35,7 +35,7 @@ it('finds the host processes that have a file open, under any path', async () =>
   expect(await describeProcessesUsing({ root }, [missing])).toEqual([]);
 });
 
-it("distinguishes a manifest's API server from that of another cluster on the same host", async () => {
+it("the process scan distinguishes a manifest's API server from that of another cluster on the same host", async () => {
   const manifest = path.join(root, 'kube-apiserver.yaml');
   await writeFile(manifest, 'command:\n- kube-apiserver\n- --etcd-servers=https://127.0.0.1:2379\n');
   await play(7, ['kube-apiserver', '--etcd-servers=https://127.0.0.1:2379']);

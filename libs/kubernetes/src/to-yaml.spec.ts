@@ -137,7 +137,7 @@ it.each(READERS)('a %s parser reads any object back unchanged', (_, read) => {
   );
 });
 
-it('formats YAML like kubectl', () => {
+it('toYaml formats YAML like kubectl', () => {
   const text = `\
 apiVersion: v1
 metadata:
@@ -163,13 +163,13 @@ spec:
   expect(toYaml(parse(text, { intAsBigInt: true }) as Record<string, Json>)).toBe(text);
 });
 
-it('escapes terminal control characters', () => {
+it('toYaml escapes terminal control characters', () => {
   for (const text of MISTAKABLE) {
     expect(toYaml({ [text]: text }).replaceAll(/[\n\t]/g, '')).not.toMatch(/[\p{Cc}\p{Cf}\u2028\u2029]/u);
   }
 });
 
-it('writes very long keys so that they can be parsed', () => {
+it('toYaml writes very long keys so that they can be parsed', () => {
   const long = 'k'.repeat(3000);
   expect(parse(toYaml({ a: { [long]: { b: 1 } } }))).toEqual({ a: { [long]: { b: 1 } } });
 });

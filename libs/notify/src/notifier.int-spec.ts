@@ -227,7 +227,7 @@ describe('a heartbeat', () => {
   });
 });
 
-it('loads neither the Redis client, nor BullMQ, nor NestJS', async () => {
+it('the notification library loads neither the Redis client, nor BullMQ, nor NestJS', async () => {
   const script = `
     import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });

@@ -13,11 +13,11 @@ const of = (fields: Partial<SnapshotSummary>) => ({ summary: { ...plain, ...fiel
 const nothing = { alarms: [], authEnabled: false };
 
 describe('restoreWarnings', () => {
-  it('has nothing to say of a proven snapshot', () => {
+  it('has no warning for a verified snapshot', () => {
     expect(restoreWarnings(of({}), nothing)).toEqual([]);
   });
 
-  it('says what alarms come back and how to get rid of them', () => {
+  it('names the alarms that are restored, and how to disarm them', () => {
     const alarms = [
       { memberId: 'a1', alarm: 'NOSPACE' },
       { memberId: 'b2', alarm: 'CORRUPT' },
@@ -33,7 +33,7 @@ describe('restoreWarnings', () => {
     );
   });
 
-  it('warns of a snapshot of a corrupt cluster, and of one that was not proven', () => {
+  it('warns about a snapshot of a corrupt cluster, and about an unverified one', () => {
     expect(restoreWarnings(of({ proof: 'mismatch', proofReason: 'm2 differs' }), nothing)).toEqual([
       expect.stringContaining('m2 differs'),
     ]);
@@ -58,7 +58,7 @@ describe('restoreWarnings', () => {
 });
 
 describe('encryptionNotes', () => {
-  it('names provider, key and what was encrypted with it', () => {
+  it('names the provider, the key and the resources that it encrypts', () => {
     const encrypted = [{ provider: 'aescbc', key: 'key1', resources: ['secrets', 'configmaps'], values: 7 }];
     expect(encryptionNotes({ kubernetes: { keys: 9, encrypted } })).toEqual([
       expect.stringMatching(/7 values of secrets, configmaps.*aescbc, key key1/),

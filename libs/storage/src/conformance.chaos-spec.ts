@@ -35,7 +35,7 @@ defineConformanceSuite(
   },
 );
 
-await describeWith(requireSshd(), 'on OpenSSH', (program) => {
+await describeWith(requireSshd(), 'on OpenSSH,', (program) => {
   let server: SshServer;
   beforeAll(async () => (server = await SshServer.start(program)));
   afterAll(() => server.stop());

@@ -42,7 +42,7 @@ describe('docs/reference/api.md', () => {
     expect(document).toContain(`at most ${MAX_PAGE_SIZE}, or ${MAX_CLUSTER_PAGE_SIZE} for clusters.`);
   });
 
-  it('has all codes, each with its status', () => {
+  it('lists every error code with its status', () => {
     const documented = table('status', 'codes').flatMap(([status, codes]) =>
       codes!.split(', ').map((code) => [code, Number(status)] as const),
     );

@@ -54,7 +54,7 @@ describe('the route table', () => {
     }
   });
 
-  it('pages every list, by at most 200', () => {
+  it('limits the page of every list to 200 items', () => {
     for (const { operationId, query } of ROUTES) {
       if (operationId.startsWith('list'))
         expect(Object.keys(query!.shape)).toEqual(expect.arrayContaining(['limit', 'cursor']));
@@ -64,8 +64,8 @@ describe('the route table', () => {
   });
 });
 
-describe('problems', () => {
-  it('have a status that has a title', () => {
+describe('API problems', () => {
+  it('each have a status for which a title exists', () => {
     for (const status of Object.values(PROBLEMS)) expect(TITLES[status]).toBeDefined();
     expect(httpStatusFor('cluster.unknown')).toBe(404);
     expect(httpStatusFor('nobody.foresaw')).toBe(500);
@@ -87,7 +87,7 @@ describe('problems', () => {
 });
 
 describe('the OpenAPI document', () => {
-  it('is of version 3.1 and wants a bearer key', () => {
+  it('uses OpenAPI 3.1 and requires a bearer key', () => {
     expect(document).toMatchObject({ openapi: '3.1.0', info: { version: '1.2.3' } });
     expect(document.components.securitySchemes).toMatchObject({ apiKey: { type: 'http', scheme: 'bearer' } });
   });
@@ -97,16 +97,19 @@ describe('the OpenAPI document', () => {
     operation: document.paths[route.path]![route.method]!,
   }));
 
-  it.each(operations)('has every answer of $operationId', ({ operation, answers, role, ...route }) => {
-    for (const status of Object.keys(answers)) expect(operation.responses).toHaveProperty([status]);
-    for (const code of listProblemCodes({ answers, role, ...route })) {
-      const response = operation.responses[PROBLEMS[code]]!;
-      expect(response.description).toContain(`\`${code}\``);
-      expect(Object.keys(response.content!)).toContain('application/problem+json');
-    }
-    expect(operation.security).toEqual(role === 'public' ? [] : undefined);
-    if (role !== 'public') expect(operation.responses['401']!.headers).toHaveProperty('WWW-Authenticate');
-  });
+  it.each(operations)(
+    'documents every response and problem code of $operationId',
+    ({ operation, answers, role, ...route }) => {
+      for (const status of Object.keys(answers)) expect(operation.responses).toHaveProperty([status]);
+      for (const code of listProblemCodes({ answers, role, ...route })) {
+        const response = operation.responses[PROBLEMS[code]]!;
+        expect(response.description).toContain(`\`${code}\``);
+        expect(Object.keys(response.content!)).toContain('application/problem+json');
+      }
+      expect(operation.security).toEqual(role === 'public' ? [] : undefined);
+      if (role !== 'public') expect(operation.responses['401']!.headers).toHaveProperty('WWW-Authenticate');
+    },
+  );
 
   it('has valid schemas that reject unknown properties', () => {
     for (const name of Object.keys(document.components.schemas)) {
@@ -128,7 +131,7 @@ describe('the OpenAPI document', () => {
   });
 
   it.each(operations.filter(({ body }) => body !== undefined))(
-    'has an example of $operationId that its schema takes, here and in the code',
+    'has an example of $operationId that both the document and the API accept',
     ({ operation, body }) => {
       const { schema, example } = operation.requestBody!.content['application/json']!;
       const validate = ajv.compile({

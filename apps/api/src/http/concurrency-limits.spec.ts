@@ -1,7 +1,7 @@
 import { ApiError } from '../api-error.ts';
 import { createRejectingLimiter, createSlotPool } from './concurrency-limits.ts';
 
-describe('places', () => {
+describe('a rejecting limiter', () => {
   it('rejects beyond its limit, and releases each slot once', () => {
     const places = createRejectingLimiter(2);
     const full = (): ApiError => new ApiError('download.too-many', 'Full.');

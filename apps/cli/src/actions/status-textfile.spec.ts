@@ -53,7 +53,7 @@ const list: ProblemList = {
 };
 
 describe('the file for node_exporter', () => {
-  it('has a value for each cluster that has one, and says when it was written', () => {
+  it("has each cluster's available metrics, and the time at which it was written", () => {
     const text = formatPrometheusMetrics({ clusters: [well, none], list }, 's3://b/etcd', {
       rpoMs: 7_200_000,
     });
@@ -82,7 +82,7 @@ describe('the file for node_exporter', () => {
     ]);
   });
 
-  it('takes the place of the one before, whole and for everybody to read, and leaves nothing beside it', async () => {
+  it('replaces the previous file atomically, is world-readable, and leaves no temporary file', async () => {
     const folder = await mkdtemp(path.join(tmpdir(), 'textfile-'));
     const file = path.join(folder, 'kloset.prom');
     const before = process.umask(0o077);

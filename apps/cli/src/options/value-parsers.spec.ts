@@ -7,7 +7,7 @@ import {
   parseWholeNumber,
 } from './value-parsers.ts';
 
-describe('duration', () => {
+describe('the duration parser', () => {
   it.each([
     ['90s', 90_000],
     ['2h', 7_200_000],
@@ -17,7 +17,7 @@ describe('duration', () => {
     ['1.5h', 5_400_000],
     ['0s', 0],
     ['2w', 1_209_600_000],
-  ])('reads %s', (text, ms) => {
+  ])('parses %s', (text, ms) => {
     expect(duration(text)).toBe(ms);
   });
 
@@ -57,7 +57,7 @@ describe('pastTime', () => {
     ['1700000000', '2023-11-14T22:13:20.000Z'],
     ['@1700000000', '2023-11-14T22:13:20.000Z'],
     ['1700000000123', '2023-11-14T22:13:20.123Z'],
-  ])('reads %s', (text, time) => {
+  ])('parses %s', (text, time) => {
     expect(pastTime(text).toISOString()).toBe(time);
   });
 

@@ -8,7 +8,7 @@ const failure = new KlosetError('object.rotten', 'chunk x is damaged.', {
   cause: new Error('EIO: read'),
 });
 
-describe('exit codes', () => {
+describe('exitCodeForError', () => {
   it.each([
     [new UsageError('--time is missing'), 2],
     [new KlosetError('etcd.bad-endpoint', 'x'), 2],
@@ -17,7 +17,7 @@ describe('exit codes', () => {
     [new TypeError('x'), 1],
     [new Interrupted('SIGINT'), 130],
     [new Interrupted('SIGTERM'), 143],
-  ])('of %s', (error, exitCode) => {
+  ])('maps %s to exit code %d', (error, exitCode) => {
     expect(exitCodeForError(error)).toBe(exitCode);
   });
 });

@@ -8,7 +8,7 @@ import {
   plural,
 } from './format.ts';
 
-describe('sizes', () => {
+describe('formatBytes', () => {
   it.each([
     [0, '0 B'],
     [999, '999 B'],
@@ -18,23 +18,23 @@ describe('sizes', () => {
     [395_200_000, '395.2 MB'],
     [8_589_934_592, '8.6 GB'],
     [1e18, '1000.0 PB'],
-  ])('of %d bytes', (bytes, text) => {
+  ])('formats %d as %s', (bytes, text) => {
     expect(formatBytes(bytes)).toBe(text);
   });
 });
 
-describe('counts', () => {
+describe('formatting a count', () => {
   it.each([
     [0, '0'],
     [999, '999'],
     [1000, '1,000'],
     [65_135, '65,135'],
     [1_000_000_000, '1,000,000,000'],
-  ])('of %d', (count, text) => {
+  ])('writes %d as %s', (count, text) => {
     expect(formatCount(count)).toBe(text);
   });
 
-  it('agree with their noun', () => {
+  it('makes the noun agree with the count', () => {
     expect([plural(1, 'problem'), plural(2, 'problem'), plural(0, 'entry', 'entries')]).toEqual([
       '1 problem',
       '2 problems',
@@ -43,7 +43,7 @@ describe('counts', () => {
   });
 });
 
-describe('durations', () => {
+describe('formatDuration', () => {
   it.each([
     [0, '0.0 s'],
     [1234, '1.2 s'],
@@ -53,16 +53,16 @@ describe('durations', () => {
     [3_599_999, '1h 00m'],
     [7_380_000, '2h 03m'],
     [273_600_000, '3d 04h'],
-  ])('of %d ms', (ms, text) => {
+  ])('formats %d ms as %s', (ms, text) => {
     expect(formatDuration(ms)).toBe(text);
   });
 });
 
-it('formats times in UTC, and pads hashes to eight digits', () => {
+it('the command line formats times in UTC, and pads hashes to eight digits', () => {
   expect(formatTime('2026-11-24T20:11:32.123Z')).toBe('2026-11-24 20:11:32Z');
   expect(formatHash(203_254_725)).toBe('0c1d6bc5');
 });
 
-it('formats a ratio with a zero divisor as a dash', () => {
+it('the command line formats a ratio with a zero divisor as a dash', () => {
   expect([formatRatio(10, 108), formatRatio(0, 5)]).toEqual(['10.8', '-']);
 });

@@ -108,7 +108,7 @@ describe('createLineDisplay', () => {
   });
 });
 
-it('uses the singular for one object', () => {
+it('the progress text uses the singular for one object', () => {
   expect(describeProgress({ stage: 'check', objects: 1, bytes: 2, expected: 2 }, undefined).text).toBe(
     'reading 1 object, 2 B of 2 B',
   );

@@ -8,7 +8,7 @@ describe('labelFromFileName', () => {
     ['/x/Zürich.txt', 'z-rich'],
     ['/x/日本.txt', 'key'],
     [`${'a'.repeat(100)}.key`, 'a'.repeat(63)],
-  ])('of %s is %s', (file, label) => {
+  ])('derives from the file %s the label %s', (file, label) => {
     expect(labelFromFileName(file)).toBe(label);
   });
 });

@@ -21,13 +21,13 @@ describe('times in the console', () => {
   });
 });
 
-it('formats a duration for a form field without losing precision', () => {
+it('the console formats a duration for a form field without losing precision', () => {
   for (const seconds of [10, 90, 5400, 93_600, 172_800])
     expect(parseDuration(formatExactDuration(seconds))).toBe(seconds);
   expect(formatExactDuration(93_600)).toBe('26h');
 });
 
-it('accepts the durations of the command line, and only whole seconds', () => {
+it('the console accepts the durations of the command line, and only whole seconds', () => {
   expect(['1h30m', '1 h 30 min', ' 90m ', '1.5h'].map(parseDuration)).toEqual([5400, 5400, 5400, 5400]);
   for (const text of ['', '90', '1 0m', '500ms', 'soon']) expect(parseDuration(text)).toBeUndefined();
 });

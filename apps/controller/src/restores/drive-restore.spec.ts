@@ -119,21 +119,24 @@ describe('the approval of a RestoreRun', () => {
   });
 });
 
-describe('a RestoreRun that fails', () => {
+describe('a failed RestoreRun', () => {
   it.each([
     ['HyperShift', 'etcd-1', 'Unchanged'],
     ['HyperShift', 'verify', 'RolledBack'],
     ['Kamaji', 'check', 'Unchanged'],
     ['Kamaji', 'write', 'RolledBack'],
-  ] as const)('for %s in the Job %s ends as %s, with the error of the Job', async (product, job, outcome) => {
-    const cluster = await approveRun(product);
-    cluster.jobFault = (task) => (nameTask(task) === job ? 'fail' : undefined);
-    await cluster.drive();
-    expectOutcome(cluster, outcome, 'restore-run.job-failed');
-    expect(cluster.run.status?.message).toContain('the disk is full');
-    const conditions = cluster.run.status!.conditions!.filter(({ status }) => status === 'True');
-    expect(conditions.map(({ type }) => type)).toEqual(['Planned', 'Failed', 'Stalled']);
-  });
+  ] as const)(
+    'for %s, whose Job %s failed, ends as %s and reports the error of the Job',
+    async (product, job, outcome) => {
+      const cluster = await approveRun(product);
+      cluster.jobFault = (task) => (nameTask(task) === job ? 'fail' : undefined);
+      await cluster.drive();
+      expectOutcome(cluster, outcome, 'restore-run.job-failed');
+      expect(cluster.run.status?.message).toContain('the disk is full');
+      const conditions = cluster.run.status!.conditions!.filter(({ status }) => status === 'True');
+      expect(conditions.map(({ type }) => type)).toEqual(['Planned', 'Failed', 'Stalled']);
+    },
+  );
 
   it.each([
     ...['FillVolumes', 'RetainVolumes', 'ConfirmPlan'].map((step) => ['HyperShift', step, 'Unchanged']),
@@ -144,7 +147,7 @@ describe('a RestoreRun that fails', () => {
     ...['BackUp', 'WriteKeys'].map((step) => ['Kamaji', step, 'RolledBack']),
     ['HyperShift', 'AwaitClients', 'Restored'],
   ] as [Product, string, 'Unchanged'][])(
-    'for %s because %s times out ends as %s',
+    'for %s, whose step %s times out, ends as %s',
     async (product, step, outcome) => {
       const cluster = await approveRun(product);
       await cluster.drive({ until: isIn(step) });

@@ -59,7 +59,7 @@ describe('the embedded configuration', () => {
     expect(again.firstKey!.token).toBeUndefined();
   });
 
-  it('follows the configuration file and adds nothing', async () => {
+  it('uses only the stores and API keys of the configuration file, if it has them', async () => {
     const { config, ownStore, firstKey } = await withFile(FILE);
     expect([ownStore, firstKey]).toEqual([undefined, undefined]);
     expect(existsSync(state.file('store'))).toBe(false);

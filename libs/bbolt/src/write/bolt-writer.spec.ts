@@ -347,7 +347,7 @@ describe('a second pass that differs from the plan', () => {
   });
 });
 
-describe('order and limits', () => {
+describe('a writer that checks order and limits', () => {
   const plan = planFile(4096, [makeBucket('a', 2, () => 1)]);
   const started = (): BoltWriter => {
     const writer = new BoltWriter(plan, () => undefined);

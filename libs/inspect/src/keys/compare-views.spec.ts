@@ -51,7 +51,7 @@ const keys = fc.dictionary(
   },
 );
 
-it('finds added, removed and changed keys with any memory limit', async () => {
+it('a comparison of two views finds added, removed and changed keys with any memory limit', async () => {
   const limits = fc.record({
     keysAtOnce: fc.constantFrom(1, 3, 100),
     bytesAtOnce: fc.constantFrom(0, 41, 1000),
@@ -67,7 +67,7 @@ it('finds added, removed and changed keys with any memory limit', async () => {
   );
 });
 
-it('does not read the values of keys that are filtered out', async () => {
+it('a comparison of two views does not read the values of keys that are filtered out', async () => {
   const [before, after] = [
     { a: '1', b: '1', 'b/c': '1', d: '1' },
     { a: '2', b: '2', 'b/c': '2' },
@@ -78,7 +78,7 @@ it('does not read the values of keys that are filtered out', async () => {
   expect(asked).toEqual(['b/c', 'b/c']);
 });
 
-it('hashes only values of equal size when memory is short, then reads only those that differ', async () => {
+it('a comparison of two views hashes only values of equal size when memory is short, then reads only those that differ', async () => {
   const { asked } = await compared(
     { a: 'same', b: 'old', c: 'short' },
     { a: 'same', b: 'new', c: 'longer' },

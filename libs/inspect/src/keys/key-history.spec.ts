@@ -60,7 +60,7 @@ async function eventsIn(cluster: string, databases: Parameters<typeof importSnap
   return events;
 }
 
-it('lists a version once, however many snapshots contain it', async () => {
+it('the history of a key lists a version once, however many snapshots contain it', async () => {
   expect(await eventsIn('steady', [['a'], ['a', 'b', undefined], ['a', 'b', undefined, 'b']])).toEqual([
     [3, 'a', '01'],
     [4, 'b', '02'],
@@ -69,7 +69,7 @@ it('lists a version once, however many snapshots contain it', async () => {
   ]);
 });
 
-it('reports a version that a restore reinstated, and treats a reused revision as a new version', async () => {
+it('the history of a key reports a version that a restore reinstated, and treats a reused revision as a new version', async () => {
   expect(await eventsIn('restored', [['a', 'b'], ['a'], ['a', 'c'], []])).toEqual([
     [3, 'a', '01'],
     [4, 'b', '01'],

@@ -34,7 +34,7 @@ async function readAllValues(view: KeyView): Promise<Record<string, string>> {
 }
 const expected = { '/registry/pods/shop/web': 'k8s\0', a: '', b: 'long'.repeat(22_500) };
 
-it('reads a file from `etcdctl snapshot save`, and warns if its checksum is wrong', async () => {
+it('a view of a file reads a file from `etcdctl snapshot save`, and warns if its checksum is wrong', async () => {
   const digest = createHash('sha256').update(database).digest();
   const warnings: string[] = [];
   const warn = (sentence: string): void => void warnings.push(sentence);
@@ -46,7 +46,7 @@ it('reads a file from `etcdctl snapshot save`, and warns if its checksum is wron
   expect(warnings).toEqual([expect.stringContaining('other.db is corrupt')]);
 });
 
-it('reads any data directory that contains a database', async () => {
+it('a view of a file reads any data directory that contains a database', async () => {
   const snap = path.join(scratch.folder, 'moved-aside', 'member', 'snap');
   mkdirSync(snap, { recursive: true });
   writeFileSync(path.join(snap, 'db'), database);
@@ -56,7 +56,7 @@ it('reads any data directory that contains a database', async () => {
   await expect(viewDataDir(scratch.folder)).rejects.toMatchObject({ code: 'look.no-data' });
 });
 
-it('does not list the empty row of a revision bump as a key, in a file or a snapshot', async () => {
+it('a view of a file does not list the empty row of a revision bump as a key, in a file or a snapshot', async () => {
   const { key, value } = bumpedRow(1_000_000_009);
   const rows = [encodeRow({ main: 7, key: 'a', value: '1' }), [key, value] as const];
   const file = scratch.writeNamedFile('bumped.db', buildBboltFile({ ...OTHER_BUCKETS, key: rows }));
@@ -79,7 +79,7 @@ it.each([
   ['a text file', Buffer.alloc(9000, 'text'), 'import.bad-file'],
   ['a database of another program', buildBboltFile({ other: [] }), 'import.bad-file'],
   ['half a database', database.subarray(0, database.length / 2), 'import.cut-off'],
-])('rejects %s', async (name, bytes, code) => {
+])('a view of a file rejects %s', async (name, bytes, code) => {
   const file =
     bytes === undefined ? path.join(scratch.folder, 'absent') : scratch.writeNamedFile(name, bytes);
   await expect(viewFile(file)).rejects.toMatchObject({ code });

@@ -92,7 +92,7 @@ for (const version of testedEtcdVersions()) {
       return { keys, hash, compactRevision };
     }
 
-    it.each([0, 0.3, 0.9])('comes back as it was at an earlier revision: %s', async (share) => {
+    it.each([0, 0.3, 0.9])('is restored as it was at an earlier revision: %s', async (share) => {
       const { compactRevision, revision: last } = snapshot.summary;
       const revision = compactRevision + Math.floor((last - compactRevision) * share);
       const restorePoint = await deriveSnapshotAtRevision(snapshot, revision);
@@ -108,37 +108,40 @@ for (const version of testedEtcdVersions()) {
       }
     });
 
-    it.each([0, 0.6, 1])('gives the keys below a prefix alone, at a revision of all: %s', async (share) => {
-      const { compactRevision, revision: last } = snapshot.summary;
-      const revision = compactRevision + Math.floor((last - compactRevision) * share);
-      const { kvs: all } = await client.range('/k/', { rangeEnd: '/k0', revision: BigInt(revision) });
-      // Chooses a prefix that exists at that revision. `/k/1` also matches `/k/12`.
-      const prefix = String(all[0]!.key).slice(0, '/k/1'.length);
-      const rangeEnd = `/k/${String.fromCharCode(prefix.charCodeAt(3) + 1)}`;
-      const part = await narrowToPrefix(
-        await deriveSnapshotAtRevision(snapshot, revision),
-        Buffer.from(prefix),
-      );
-      const restored = await restoreToFile(part, path.join(scratch.folder, `part-${share}.db`));
-      const status = await asked('snapshot', 'status', restored.file, '-w', 'json');
-      expect((JSON.parse(status) as { hash: number }).hash).toBe(restored.statusHash);
-      const etcd = await RestoredEtcd.fromFile(tools, restored.file);
-      try {
-        const { kvs } = await client.range(prefix, { rangeEnd, revision: BigInt(revision) });
-        const found = await etcd.client.range('\0', ALL);
-        expect(found).toMatchObject({ kvs, revision: BigInt(revision) });
-        expect(part.below?.keys).toBe(kvs.length);
-        const { hash } = await etcd.client.hashKV();
-        expect(await computeExpectedHashKV(part, 0)).toEqual({ hash, revision, compactRevision });
-        const leases = await asked('--endpoints', etcd.member.address, 'lease', 'list', '-w', 'json');
-        const { leases: left = [] } = JSON.parse(leases) as { leases?: readonly { readonly id: number }[] };
-        const used = new Set(kvs.map(({ lease }) => lease).filter((lease) => lease !== 0n));
-        expect(left.length).toBeGreaterThanOrEqual(used.size);
-        expect(left.map(({ id }) => id)).not.toContain(Number(KEPT));
-      } finally {
-        await etcd.stop();
-      }
-    });
+    it.each([0, 0.6, 1])(
+      'is restored with only the keys of one prefix, at a revision of the whole cluster: %s',
+      async (share) => {
+        const { compactRevision, revision: last } = snapshot.summary;
+        const revision = compactRevision + Math.floor((last - compactRevision) * share);
+        const { kvs: all } = await client.range('/k/', { rangeEnd: '/k0', revision: BigInt(revision) });
+        // Chooses a prefix that exists at that revision. `/k/1` also matches `/k/12`.
+        const prefix = String(all[0]!.key).slice(0, '/k/1'.length);
+        const rangeEnd = `/k/${String.fromCharCode(prefix.charCodeAt(3) + 1)}`;
+        const part = await narrowToPrefix(
+          await deriveSnapshotAtRevision(snapshot, revision),
+          Buffer.from(prefix),
+        );
+        const restored = await restoreToFile(part, path.join(scratch.folder, `part-${share}.db`));
+        const status = await asked('snapshot', 'status', restored.file, '-w', 'json');
+        expect((JSON.parse(status) as { hash: number }).hash).toBe(restored.statusHash);
+        const etcd = await RestoredEtcd.fromFile(tools, restored.file);
+        try {
+          const { kvs } = await client.range(prefix, { rangeEnd, revision: BigInt(revision) });
+          const found = await etcd.client.range('\0', ALL);
+          expect(found).toMatchObject({ kvs, revision: BigInt(revision) });
+          expect(part.below?.keys).toBe(kvs.length);
+          const { hash } = await etcd.client.hashKV();
+          expect(await computeExpectedHashKV(part, 0)).toEqual({ hash, revision, compactRevision });
+          const leases = await asked('--endpoints', etcd.member.address, 'lease', 'list', '-w', 'json');
+          const { leases: left = [] } = JSON.parse(leases) as { leases?: readonly { readonly id: number }[] };
+          const used = new Set(kvs.map(({ lease }) => lease).filter((lease) => lease !== 0n));
+          expect(left.length).toBeGreaterThanOrEqual(used.size);
+          expect(left.map(({ id }) => id)).not.toContain(Number(KEPT));
+        } finally {
+          await etcd.stop();
+        }
+      },
+    );
 
     it('says since which revision a prefix has been empty', async () => {
       await expect(narrowToPrefix(snapshot, Buffer.from('/leased/before'))).rejects.toMatchObject({

@@ -18,7 +18,7 @@ describe('groupingPrefixOfKey', () => {
     ['compact_rev_key', NO_PREFIX],
     ['', NO_PREFIX],
     ['//x', '/'],
-  ])('of %j is %j', (key, prefix) => {
+  ])('maps the key %j to %j', (key, prefix) => {
     expect(groupingPrefixOfKey(Buffer.from(key), API_SERVERS)).toBe(prefix);
   });
 

@@ -195,29 +195,29 @@ describe('concurrent changes to a definition', () => {
   });
 });
 
-describe('a definition is rejected', () => {
+describe('a cluster definition', () => {
   it.each([
     ['if it is undefined', undefined],
     ['if it is null', null],
     ['if JSON cannot represent it', () => 1],
     ['if it is larger than 2 MiB', { a: 'ü'.repeat(MAX_DEFINITION_BYTES / 2) }],
     ['if it is too large after compression', randomBytes(1100 * 1024).toString('base64')],
-  ])('%s, and nothing is written', async (_, definition) => {
+  ])('is rejected %s, and nothing is written', async (_, definition) => {
     await expect(write(definition)).rejects.toMatchObject({ code: 'store.bad-definition' });
     expect(await configs()).toEqual([]);
   });
 
-  it('if its name does not belong to the folder', async () => {
+  it('is rejected if its name does not belong to the folder', async () => {
     const writing = writeClusterDefinition(cluster, 'test', { definition: {} }, now);
     await expect(writing).rejects.toMatchObject({ code: 'store.bad-definition' });
   });
 
-  it('if the highest configuration number has been reached', async () => {
+  it('is rejected if the highest configuration number has been reached', async () => {
     await test.storage.put(clusterConfigObjectName(cluster.id, 99_999_999), Buffer.from('whatever'));
     await expect(write({})).rejects.toMatchObject({ code: 'store.bad-definition' });
   });
 
-  it('only above 2 MiB', async () => {
+  it('is accepted with a size of exactly 2 MiB', async () => {
     expect(await write('x'.repeat(MAX_DEFINITION_BYTES - 2))).toBe(1);
     expect((await readClusterDefinition(cluster))?.definition).toHaveLength(MAX_DEFINITION_BYTES - 2);
   });

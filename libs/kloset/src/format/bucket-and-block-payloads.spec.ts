@@ -43,7 +43,7 @@ function testPayloadCodec<T>(
   decode: (index: Uint8Array, values: Uint8Array) => readonly T[],
   plain: (all: readonly T[]) => unknown,
 ): void {
-  it('round-trip unchanged', () => {
+  it('buckets and blocks in a chunk round-trip unchanged', () => {
     fc.assert(
       fc.property(any, (all) => {
         const { index, values } = encode(all);
@@ -52,7 +52,7 @@ function testPayloadCodec<T>(
     );
   });
 
-  it('fail only as malformed when they are corrupt', () => {
+  it('buckets and blocks in a chunk fail only as malformed when they are corrupt', () => {
     let refused = 0;
     fc.assert(
       fc.property(any, damages, fc.boolean(), (all, damaged, inValues) => {

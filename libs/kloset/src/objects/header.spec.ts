@@ -31,7 +31,7 @@ describe('the header of an object', () => {
     [4, 2, 'store.newer-format'],
     [3, 0, 'object.malformed'],
     [4, 0, 'object.malformed'],
-  ])('with byte %d set to %d is %s, and the error names the object', async (at, value, code) => {
+  ])('with byte %d set to %d fails with %s, and the error names the object', async (at, value, code) => {
     const bytes = encodeHeader('KLS', 1);
     bytes[at] = value;
     expect(await captureErrorCode(() => decodeHeader('KLS', bytes, 'clusters/x'))).toBe(code);

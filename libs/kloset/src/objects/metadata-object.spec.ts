@@ -70,7 +70,7 @@ describe.each([
   ['a table', TABLE],
   ['a note', NOTE],
   ['a configuration', CONFIG],
-])('%s', (_, what) => {
+])('%s that is encrypted as a metadata object', (_, what) => {
   it('can be decrypted only with its cluster’s keys, including after a rotation', async () => {
     const object = encrypt(what);
     expect(opened(object, what)).toEqual(plain);

@@ -5,7 +5,7 @@ const FULL = 1 << 20;
 /** Returns the tier of a size. Each tier is four times larger than the previous one. */
 const sizeTier = (size: number): number => Math.floor(Math.log(Math.max(1, size)) / Math.log(4) + 1e-9);
 
-describe('small items', () => {
+describe('small chunks and tables', () => {
   it('are merged by whole tiers of at least eight, and full items are never merged', () => {
     const size = fc.oneof(
       fc.nat({ max: 2 * FULL }),

@@ -62,7 +62,7 @@ describe('a bucket lifecycle rule', () => {
       { ...FREEZES, storageClass: 'GLACIER_IR' },
       [],
     ],
-  ])('%s', async (_what, rule, expected) => {
+  ])('is assessed by its scope and action, and %s', async (_what, rule, expected) => {
     expect(await listRuleWarnings(rule)).toEqual(expected);
   });
 

@@ -29,7 +29,7 @@ const NEVER_IN_ETCD =
 /** Fields that existed for a release or two and have since been removed. */
 const GONE = ['deviceClassName', 'selectors', 'workloadRef', 'resources', 'nodeAllocatableResourceMappings'];
 
-it('decodes every Kubernetes and OpenShift kind to the same JSON as Go', () => {
+it('the decoder decodes every Kubernetes and OpenShift kind to the same JSON as Go', () => {
   const names = Object.keys(written).filter((name) => !NEVER_IN_ETCD.test(name));
   expect(names.length).toBeGreaterThan(950);
   for (const name of names) {

@@ -38,7 +38,7 @@ it.each([
   ['aescbc', SECRET, { kind: 'Secret', data: { password: Buffer.from('correct horse').toString('base64') } }],
   ['aesgcm', CONFIG_MAP, { kind: 'ConfigMap', data: { greeting: 'hello' } }],
   ['secretbox', '/registry/serviceaccounts/shop/web', { kind: 'ServiceAccount' }],
-])('decrypts a value that an API server encrypted with %s', (provider, key, object) => {
+])('the value decryptor decrypts a value that an API server encrypted with %s', (provider, key, object) => {
   expect(encryptedValue(key).toString('latin1')).toContain(`k8s:enc:${provider}:v1:key1:`);
   for (const text of [JSON.stringify(config), stringify(config)])
     expect(decodeObject(decrypt([text], key))?.object).toMatchObject({
@@ -47,7 +47,7 @@ it.each([
     });
 });
 
-it('decrypts values with the keys in a Talos machine configuration', () => {
+it('the value decryptor decrypts values with the keys in a Talos machine configuration', () => {
   const { resources } = config as {
     resources: { providers: Record<string, { keys: { secret: string }[] }>[] }[];
   };
@@ -71,7 +71,7 @@ kind: HostnameConfig`;
   expect(decodeObject(decrypt([machine], SECRET))?.kind).toBe('Secret');
 });
 
-it('decrypts values of a hosted control plane, whose configuration is in a Secret', () => {
+it('the value decryptor decrypts values of a hosted control plane, whose configuration is in a Secret', () => {
   const makeSecret = (text: string): string =>
     toYaml({
       apiVersion: 'v1',
@@ -83,18 +83,18 @@ it('decrypts values of a hosted control plane, whose configuration is in a Secre
   expect(decodeObject(decrypt(found, SECRET))?.kind).toBe('Secret');
 });
 
-it('returns an unencrypted value unchanged', () => {
+it('the value decryptor returns an unencrypted value unchanged', () => {
   const value = Buffer.from('k8s\0 and more');
   expect(decrypt([], SECRET, value)).toBe(value);
 });
 
-it('tries every configuration when several have a key with the same name', () => {
+it('the value decryptor tries every configuration when several have a key with the same name', () => {
   const old = JSON.stringify(config).replaceAll(/"secret":"..../g, '"secret":"AAAA');
   for (const key of [SECRET, CONFIG_MAP])
     expect(decodeObject(decrypt([old, JSON.stringify(config)], key))).toBeDefined();
 });
 
-it('does not decrypt a value that was moved to another etcd key', () => {
+it('the value decryptor does not decrypt a value that was moved to another etcd key', () => {
   expect(
     catchError(() =>
       decrypt([JSON.stringify(config)], '/registry/configmaps/shop/other', encryptedValue(CONFIG_MAP)),
@@ -112,7 +112,7 @@ it.each([
   ['k8s:enc:kms:v2:cloud:x', 'The value is encrypted by the KMS plugin "cloud" (v2).'],
   ['k8s:enc:kms:v1:vault:x', 'The value is encrypted by the KMS plugin "vault" (v1).'],
   ['k8s:enc:', 'The value is encrypted, but its header does not name a key.'],
-])('explains what is needed to decrypt %j', (value, message) => {
+])('the value decryptor explains what is needed to decrypt %j', (value, message) => {
   expect(catchError(() => decrypt([JSON.stringify(config)], SECRET, Buffer.from(value)))).toMatchObject({
     code: 'value.encrypted',
     message,
@@ -131,6 +131,6 @@ it.each([
     KEY.replace('secret:', 'text:'),
     'The EncryptionConfiguration has a key without a name or a secret for the provider secretbox.',
   ],
-])('rejects the configuration %j', (text, message) => {
+])('the value decryptor rejects the configuration %j', (text, message) => {
   expect(catchError(() => createDecryptor([text]))).toMatchObject({ code: 'encryption-config.bad', message });
 });

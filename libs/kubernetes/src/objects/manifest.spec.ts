@@ -11,7 +11,7 @@ function manifest(text: string): JsonObject {
   return toManifest(object(text)).manifest;
 }
 
-it('removes server-set fields and owner references', () => {
+it('creating a manifest removes server-set fields and owner references', () => {
   const found = toManifest(
     object(`
 apiVersion: apps/v1
@@ -72,7 +72,7 @@ it.each([
   expect(remarks).toEqual(isSo ? [TOO_LARGE_REMARK] : []);
 });
 
-it('does not modify the input object', () => {
+it('creating a manifest does not modify the input object', () => {
   const before = object(
     '{ apiVersion: v1, kind: Pod, metadata: { uid: 1, annotations: { a: b } }, spec: { nodeName: a } }',
   );

@@ -40,7 +40,7 @@ it.each([
     '{ metadata: { name: admin, labels: { kubernetes.io/bootstrapping: rbac-defaults } } }',
     'the API server',
   ],
-])('%s %s %s is recreated by %4$s', (apiVersion, kind, rest, maker) => {
+])('%s %s %s is recreated automatically by %s', (apiVersion, kind, rest, maker) => {
   expect(findRecreator(object(apiVersion, kind, rest))).toBe(maker);
 });
 
@@ -66,17 +66,20 @@ it.each([
   expect(findRecreator(object(apiVersion, kind, rest))).toBeUndefined();
 });
 
-it.each(['constructor', 'toString', '__proto__', '__defineGetter__'])('handles a kind named %s', (kind) => {
-  const odd = object('v1', kind, '{ metadata: { name: a }, data: { a: b } }');
-  expect([findRecreator(odd), describeExternalState(odd), maskSecrets(odd)]).toEqual([
-    undefined,
-    undefined,
-    odd,
-  ]);
-  expect(toManifest(odd).manifest).toEqual(odd);
-});
+it.each(['constructor', 'toString', '__proto__', '__defineGetter__'])(
+  'the lookup of recreated objects handles a kind named %s',
+  (kind) => {
+    const odd = object('v1', kind, '{ metadata: { name: a }, data: { a: b } }');
+    expect([findRecreator(odd), describeExternalState(odd), maskSecrets(odd)]).toEqual([
+      undefined,
+      undefined,
+      odd,
+    ]);
+    expect(toManifest(odd).manifest).toEqual(odd);
+  },
+);
 
-it('builds commands for the labels and taints that a kubelet does not restore', () => {
+it('a Node gets commands for the labels and taints that a kubelet does not restore', () => {
   const node = (providerID: string): string[] =>
     buildNodeCommands(
       object(
@@ -96,7 +99,7 @@ it('builds commands for the labels and taints that a kubelet does not restore', 
   expect(buildNodeCommands(object('v1', 'ConfigMap', '{ metadata: { labels: { a: b } } }'))).toEqual([]);
 });
 
-it('sorts objects before the objects that depend on them', () => {
+it('the apply order puts objects before the objects that depend on them', () => {
   const kinds = [
     ...[
       'Namespace',
@@ -196,6 +199,6 @@ it.each([
   ],
   ['v1', 'Service', '{ spec: { type: ClusterIP } }', undefined],
   ['v1', 'ConfigMap', '{}', undefined],
-])('says what to check after restoring %s %s %s', (apiVersion, kind, rest, sentence) => {
+])('a remark says what to check after restoring %s %s %s', (apiVersion, kind, rest, sentence) => {
   expect(describeExternalState(object(apiVersion, kind, rest))).toBe(sentence);
 });

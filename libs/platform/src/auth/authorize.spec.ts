@@ -7,7 +7,7 @@ const principal = (role: Principal['role'], clusters?: Principal['clusters']): P
   clusters,
 });
 
-describe('roles', () => {
+describe('the hierarchy of roles', () => {
   const may = {
     viewer: ['viewer'],
     reader: ['viewer', 'reader'],
@@ -16,7 +16,7 @@ describe('roles', () => {
   };
 
   it.each(ROLES.flatMap((has) => ROLES.map((needed) => [has, needed, may[has].includes(needed)] as const)))(
-    'a %s may what a %s may: %s',
+    'decides whether a %s has the permissions of a %s: %s',
     (has, needed, may) => {
       expect(hasRole(principal(has), needed)).toBe(may);
       const call = () => authorize(principal(has), needed);
@@ -34,7 +34,7 @@ describe('limits by label', () => {
     [{ team: 'a' }, false],
     [{ team: 'a', stage: 'test' }, false],
     [{}, false],
-  ])('all labels must be those of the cluster: %j', (labels, may) => {
+  ])("show a cluster only if it has all of the key's labels: %j", (labels, may) => {
     expect(maySeeCluster(limited, labels)).toBe(may);
     expect(maySeeCluster(principal('viewer'), labels)).toBe(true);
   });

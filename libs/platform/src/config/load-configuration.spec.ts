@@ -215,12 +215,12 @@ clusters:
 });
 
 describe('the configuration file', () => {
-  it('that was named and is not there is an error', () => {
+  it('is reported as missing if it was named and does not exist', () => {
     const load = () => loadConfiguration('/nowhere/etcd-kloset.yaml', {});
     expect(load).toThrow(expect.objectContaining({ code: 'config.not-found' }) as Error);
   });
 
-  it('that cannot be read is an error', () => {
+  it('is reported if it cannot be read', () => {
     const load = () => loadConfiguration(folder.path, {});
     expect(load).toThrow(expect.objectContaining({ code: 'config.unreadable' }) as Error);
   });

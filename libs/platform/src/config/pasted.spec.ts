@@ -30,11 +30,11 @@ function load(bytes: Buffer): Configuration {
   return loadConfiguration(file, {});
 }
 
-describe('a pasted configuration is equivalent', () => {
+describe('a pasted configuration', () => {
   it.each([
     ['in UTF-16, as PowerShell writes it', Buffer.from(`\ufeff${CLEAN}`, 'utf16le')],
-    ['in UTF-16 the other way round', Buffer.from(`\ufeff${CLEAN}`, 'utf16le').swap16()],
-    ['in UTF-8 with a mark', Buffer.from(`\ufeff${CLEAN}`)],
+    ['in big-endian UTF-16', Buffer.from(`\ufeff${CLEAN}`, 'utf16le').swap16()],
+    ['in UTF-8 with a byte order mark', Buffer.from(`\ufeff${CLEAN}`)],
     ['with line ends of old Macs', Buffer.from(CLEAN.replaceAll('\n', '\r'))],
     ['with line ends of Windows', Buffer.from(CLEAN.replaceAll('\n', '\r\n'))],
     ['with a no-break space behind its colons', Buffer.from(CLEAN.replaceAll(/^( *[\w]+:) /gm, `$1${ODD}`))],
@@ -50,7 +50,7 @@ describe('a pasted configuration is equivalent', () => {
       Buffer.from(CLEAN.replace('stores', '\u200bstores')),
     ],
     ['in the fence of a chat', Buffer.from(`\`\`\`yaml\n${CLEAN}\`\`\`\n`)],
-  ])('%s', (_, bytes) => {
+  ])('is read like a clean one when it is saved %s', (_, bytes) => {
     expect(load(bytes)).toEqual(load(Buffer.from(CLEAN)));
   });
 });

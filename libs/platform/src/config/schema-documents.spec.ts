@@ -21,11 +21,11 @@ const variables = {
 const unaligned = (page: string): string => page.replace(/-{3,}/g, '---').replace(/ +/g, ' ');
 
 describe('the published schema', () => {
-  it('is that of the program (else: npx node libs/platform/src/config/publish.ts)', () => {
+  it('matches the schema in the code (to regenerate: npx node libs/platform/src/config/publish.ts)', () => {
     expect(JSON.parse(read('etcd-kloset.schema.json'))).toEqual(configurationJsonSchema());
   });
 
-  it("is in that of the chart's values (else: npx node libs/platform/src/config/publish.ts)", () => {
+  it("is embedded in the chart's values schema (to regenerate: npx node libs/platform/src/config/publish.ts)", () => {
     const values = read('../charts/etcd-kloset/values.schema.json');
     expect(JSON.parse(values)).toEqual(JSON.parse(embedConfigurationSchema(values)));
   });
@@ -40,7 +40,7 @@ describe('the published schema', () => {
     );
   });
 
-  it('is what docs/reference/configuration.md lists (else: npx node libs/platform/src/config/publish.ts)', () => {
+  it('matches the tables of docs/reference/configuration.md (to regenerate: npx node libs/platform/src/config/publish.ts)', () => {
     const page = read('reference/configuration.md');
     expect(unaligned(page)).toBe(unaligned(regenerateKeyTables(page)));
   });
@@ -66,7 +66,7 @@ describe('the published schema', () => {
   });
 });
 
-describe('the example', () => {
+describe('the example configuration', () => {
   it('is valid by the schema', () => {
     validate(parse(read('etcd-kloset.example.yaml')));
     expect(validate.errors).toBeNull();

@@ -16,7 +16,7 @@ function logged(act: (log: Logger) => void): Record<string, unknown>[] {
 }
 
 describe('the log', () => {
-  it('is one object a line: level, time, service, sentence, fields', () => {
+  it('has one JSON object per line, with level, time, service, message and fields', () => {
     const [line] = logged((log) => log.info('Started.', { ops_port: 9464 }));
     expect(line).toEqual({
       level: 'info',

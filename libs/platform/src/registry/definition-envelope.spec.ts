@@ -69,7 +69,7 @@ describe('a stored definition', () => {
     definition,
     { v: 2, epoch: 1, text: '{}', cluster: '' },
     { v: 1, epoch: 1, text: '{', cluster: '' },
-  ])('is not %j', (rawEnvelope) => {
+  ])('is not accepted if its envelope is %j', (rawEnvelope) => {
     expect(verifyAndReadDefinition(writer, 'prod', rawEnvelope)).toBeUndefined();
     expect(readUnverifiedDefinition(rawEnvelope)).toBeUndefined();
   });

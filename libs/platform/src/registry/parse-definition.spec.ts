@@ -31,7 +31,7 @@ describe('a definition', () => {
     });
   });
 
-  it('that was read can be given again', () => {
+  it('can be submitted again as it was read', () => {
     const whole = {
       ...right,
       onlyEndpoints: true,
@@ -96,7 +96,7 @@ describe('a definition', () => {
     expect(listProblems(given).join('\n')).toContain(sentence);
   });
 
-  it('is refused for all that is wrong with it at once', () => {
+  it('is refused with all of its mistakes at once', () => {
     expect(listProblems({ endpoints: ['x'], labels: 1, more: 2 })).toHaveLength(5);
   });
 });

@@ -103,7 +103,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     expect(Buffer.from(plain).toString()).toBe('the CA key');
   });
 
-  it('stay when a change omits them, and go when it removes them', async () => {
+  it('are kept when a change omits them, and deleted when it removes them', async () => {
     const before = await read();
     await registry.save(
       toEditableDefinition({ ...(await registry.getFromStore('prod'))!, objectiveSeconds: 600 }),

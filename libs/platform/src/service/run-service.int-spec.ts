@@ -145,15 +145,15 @@ await describeWith(requireRedis(), 'a service', (program) => {
     expect(service.stdout).not.toContain(PASSWORD);
   });
 
-  describe('that is called wrongly', () => {
-    it('ends with 2 when its arguments are wrong', async () => {
+  describe('that is started with invalid input', () => {
+    it('exits with 2 when its arguments are wrong', async () => {
       start({}, '--confg', 'x');
       const { code, stderr } = await service.waitForExit();
       expect(code).toBe(2);
       expect(stderr).toMatch(/^chunk-worker: .*--confg.*\nCall it with --help\.\n$/s);
     });
 
-    it('ends with 1 and says where when its configuration is wrong', async () => {
+    it('exits with 1 and names the invalid key when its configuration is wrong', async () => {
       const file = path.join(folder, 'etcd-kloset.yaml');
       await writeFile(file, 'redis:\n  url: redis://x\n  prfix: secret-value\n');
       start({}, '--config', file);

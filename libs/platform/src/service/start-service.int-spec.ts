@@ -134,7 +134,7 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
     ['storage-writer', ['store b']],
     ['snapshot-worker', ['store a']],
     ['api', ['store a', 'store b']],
-  ] as const)('look at the stores that they talk to: %s', async (name, stores) => {
+  ] as const)('check the health of only the stores that they use: %s', async (name, stores) => {
     const given: ConfigurationInput = {
       stores: { a: { url: './a' }, b: { url: 's3://s3.example/b' } },
       workers: { snapshot: { stores: ['a'] }, storage: { kinds: ['s3'] } },

@@ -123,8 +123,11 @@ describe('the startup log of services that send passwords', () => {
     ['snapshot-worker', true],
     ['chunk-worker', false],
     ['storage-writer', false],
-  ] as const)('says in %s who can redirect them, unless only the API can: %s', (service, isConcerned) => {
-    expect(warned(service, {})).toBe(isConcerned);
-    expect(warned(service, { definitions })).toBe(false);
-  });
+  ] as const)(
+    'of %s warns of who can redirect the passwords (%s), unless definitions are signed',
+    (service, isConcerned) => {
+      expect(warned(service, {})).toBe(isConcerned);
+      expect(warned(service, { definitions })).toBe(false);
+    },
+  );
 });

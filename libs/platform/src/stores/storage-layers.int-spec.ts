@@ -46,7 +46,7 @@ const checks = [...names, ...put, ...reads, ...list, ...deletes, ...ends].filter
 );
 
 describe('an observed and reopening storage', () => {
-  it.each(checks)('$title', async (check) => {
+  it.each(checks)('passes the conformance check: $title', async (check) => {
     await runCheck(check, newPlace, capabilities);
   });
 });

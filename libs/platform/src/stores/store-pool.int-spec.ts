@@ -387,7 +387,7 @@ describe('requests to a store', () => {
     for (const { ms } of requests) expect(ms).toBeGreaterThanOrEqual(0);
   });
 
-  it('after the pool was closed fail', async () => {
+  it('fail after the pool was closed', async () => {
     const retries: RetriedFailure[] = [];
     const stores = createPool(indexStoresByName(main.config('main')), {
       onRetry: (_, failure) => retries.push(failure),

@@ -47,7 +47,7 @@ describe('the metrics for Prometheus', () => {
     }
   });
 
-  it('have zeros before anything happened, where there is no label', async () => {
+  it('start at zero if they have no labels', async () => {
     expect(await telemetry.metricsText()).toMatch(/^kloset_schedule_missed_total 0$/m);
   });
 
@@ -68,7 +68,7 @@ describe('the metrics for Prometheus', () => {
     expect(logged.join('')).toContain('Redis is away');
   });
 
-  it('stay bounded when labels are not', async () => {
+  it('keep a bounded number of series, however many label values occur', async () => {
     for (let at = 0; at < 5000; at++) telemetry.metrics.backupFailures.add(1, { code: `code-${at}` });
     expect(
       (await telemetry.metricsText()).match(/^kloset_backup_failures_total/gm)?.length,

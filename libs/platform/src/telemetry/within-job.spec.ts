@@ -61,7 +61,7 @@ describe('the work of a job', () => {
     expect(recorded.spans()[0]?.attributes['error.type']).toBe('storage.full');
   });
 
-  it('that was cancelled has not failed', async () => {
+  it('does not count as failed when it was cancelled', async () => {
     const error = new KlosetError('backup.cancelled', 'The backup was cancelled.');
     await expect(process(() => Promise.reject(error))).rejects.toBe(error);
     expect(lines).toMatchObject([{ level: 'info', msg: 'A job was cancelled.', job: '7' }]);

@@ -65,7 +65,7 @@ describe('an etcd that serves below the revision of its snapshot', () => {
   });
 });
 
-it('warns about the alarms that a running etcd reports, and otherwise about those in its data', () => {
+it('the choice of a source warns about the alarms that a running etcd reports, and otherwise about those in its data', () => {
   const state = { alarms: [{ memberId: '0', alarm: 'NOSPACE' }], authEnabled: false };
   const readWarnings = (cluster: object | undefined): string =>
     listMemberWarnings({ data: { state }, cluster } as unknown as MemberState).join('\n');

@@ -40,7 +40,7 @@ describe('the notes about other hosts in the plan', () => {
   });
 });
 
-it('explains how excluded hosts rejoin, for kubeadm and for systemd', () => {
+it('the advice after a recovery explains how excluded hosts rejoin, for kubeadm and for systemd', () => {
   const host = { clientUrls: ['https://127.0.0.1:2379'], tls: undefined };
   const kubeadm = listRejoinInstructions({ ...host, kind: 'kubeadm' }, members('b', 'c'), 'a').join('\n');
   expect(kubeadm).toMatch(

@@ -21,13 +21,13 @@ it.each([
   ['a host that was never recovered', undefined],
   ['a host that undid a different recovery', last('undone', ['start'], 'other')],
   ['a host that undid this recovery before etcd had started', last('undone', ['stop'])],
-])('accepts a plan on %s', (_, journal) => {
+])('recover accepts a plan on %s', (_, journal) => {
   expect(() => requirePlanNotYetUsed(plan, journal)).not.toThrow();
 });
 
 it.each([
   ['was already recovered with this plan', last('done', ['start'])],
   ['cannot use the plan again', last('undone', ['start'])],
-])('rejects a plan if the host %s', (message, journal) => {
+])('recover rejects a plan if the host %s', (message, journal) => {
   expect(() => requirePlanNotYetUsed(plan, journal)).toThrow(message);
 });

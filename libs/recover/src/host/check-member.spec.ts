@@ -31,7 +31,7 @@ afterEach(() => {
   server.close();
 });
 
-it('warns instead of failing when etcd runs but refuses the connection', async () => {
+it('the check of a recovered member warns instead of failing when etcd runs but refuses the connection', async () => {
   const { port } = server.address() as AddressInfo;
   const warnings: string[] = [];
   const context = {
@@ -49,7 +49,7 @@ it('warns instead of failing when etcd runs but refuses the connection', async (
   expect(warnings.join()).toMatch(/it refused the connection.*without TLS/s);
 });
 
-it('does not wait for a quorum while the other members still run the old cluster, and names them', async () => {
+it('the check of a recovered member does not wait for a quorum while the other members still run the old cluster, and names them', async () => {
   const peers = ['new', 'old', 'old'].map((id) =>
     http.createServer((_, response) => response.setHeader('X-Etcd-Cluster-Id', id).end('[]')),
   );
@@ -97,20 +97,20 @@ async function settle(alarms: readonly Alarm[], failure?: EtcdError) {
   return { left, disarmed, warnings, notes };
 }
 
-it('disarms a restored NOSPACE alarm, but not one that the new cluster has raised', async () => {
+it('the check of a recovered member disarms a restored NOSPACE alarm, but not one that the new cluster has raised', async () => {
   const { left, disarmed, notes } = await settle([OLD_FULL!, NEW_FULL!]);
   expect(disarmed).toEqual([OLD_FULL]);
   expect(left).toEqual([]);
   expect(notes).toEqual([expect.stringContaining('accepts writes')]);
 });
 
-it('leaves a CORRUPT alarm to the operator, and explains what to do', async () => {
+it('the check of a recovered member leaves a CORRUPT alarm to the operator, and explains what to do', async () => {
   const { left, disarmed, warnings } = await settle([OLD_CORRUPT!]);
   expect([left, disarmed]).toEqual([['CORRUPT'], []]);
   expect(warnings).toEqual([expect.stringMatching(/CORRUPT.*etcdctl alarm disarm.*older snapshot/)]);
 });
 
-it('warns and returns the alarm when it has no permission to disarm it', async () => {
+it('the check of a recovered member warns and returns the alarm when it has no permission to disarm it', async () => {
   const denied = new EtcdError('etcd.permission-denied', 'm1 does not allow this.');
   const { left, warnings } = await settle([OLD_FULL!], denied);
   expect(left).toEqual(['NOSPACE']);

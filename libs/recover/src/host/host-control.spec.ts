@@ -22,7 +22,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true, force: true }));
 
-it('waits for an etcd that still has its database open after the data was moved aside', async () => {
+it('a recovery waits for an etcd that still has its database open after the data was moved aside', async () => {
   const snap = path.join(root, 'var/lib/etcd/etcd-kloset-before-1/member/snap');
   await mkdir(snap, { recursive: true });
   await writeFile(path.join(snap, 'db'), 'x');
@@ -41,7 +41,7 @@ it('waits for an etcd that still has its database open after the data was moved 
   expect(await stopping).toBe(true);
 });
 
-it('starts etcd from a manifest with any name, but never without data', async () => {
+it('a recovery starts etcd from a manifest with any name, but never without data', async () => {
   await stopEtcdAndControlPlane({ files: { root }, member, signal });
   const starting = startEtcd({ files: { root }, member, signal });
   await expect(starting).rejects.toThrow('there is no etcd data in /var/lib/etcd');
@@ -51,7 +51,7 @@ it('starts etcd from a manifest with any name, but never without data', async ()
   expect(await readdir(path.join(root, MANIFESTS))).toEqual(['10-store.yaml']);
 });
 
-it('starts the controller manager only after the wait for the API server', async () => {
+it('a recovery starts the controller manager only after the wait for the API server', async () => {
   const names = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
   for (const name of names) await writeFile(path.join(root, MANIFESTS, name), 'kind: Pod\n');
   const manifests = [...names.map((name) => `${MANIFESTS}/${name}`), ...member.manifests];

@@ -17,7 +17,7 @@ it.each([
   [undefined, '/var/lib/etcd/member/wal', 1],
   ['/var/lib/etcd/log', '/var/lib/etcd/log', 1],
   ['/disk/wal', '/disk/wal', 2],
-])('with --wal-dir %s, looks for the write-ahead log in %s', async (walDir, expected, folders) => {
+])('with --wal-dir %s, a recovery looks for the write-ahead log in %s', async (walDir, expected, folders) => {
   expect(await readHostMemberData(files, member(walDir))).toBe(
     `there is no etcd write-ahead log in /no/such/root${expected}`,
   );
@@ -35,7 +35,7 @@ async function put(name: string, text: string): Promise<void> {
   await writeFile(path.join(data, name), text);
 }
 
-it("swaps etcd's data and swaps it back, leaving lost+found in place", async () => {
+it("a recovery swaps etcd's data and swaps it back, leaving lost+found in place", async () => {
   await mkdir(path.join(data, 'lost+found'));
   await put('member/db', 'old');
   await put('etcd-kloset-ready-1/member/db', 'new');
@@ -49,7 +49,7 @@ it("swaps etcd's data and swaps it back, leaving lost+found in place", async () 
   expect(await readdir(data)).toContain('lost+found');
 });
 
-it('does nothing when it is repeated, or when the folder is missing', async () => {
+it("the swap of etcd's data does nothing when it is repeated, or when the folder is missing", async () => {
   await put('a.wal', 'x');
   await moveIntoSubfolder(data, 'etcd-kloset-before-1');
   expect(await moveIntoSubfolder(data, 'etcd-kloset-before-1')).toBe(false);
@@ -58,7 +58,7 @@ it('does nothing when it is repeated, or when the folder is missing', async () =
   expect(await readdir(data)).toEqual(['etcd-kloset-before-1']);
 });
 
-it('moves data that a restarted etcd created in the meantime to a stray folder', async () => {
+it('a recovery moves data that a restarted etcd created in the meantime to a stray folder', async () => {
   await put('etcd-kloset-before-1/member/db', 'old');
   await put('member/db', 'begun by a reboot');
   await moveIntoSubfolder(data, 'etcd-kloset-before-1');
@@ -70,7 +70,7 @@ it('moves data that a restarted etcd created in the meantime to a stray folder',
   expect(await readFile(path.join(data, strays[0]!, 'member/db'), 'utf8')).toBe('begun by a reboot');
 });
 
-it("refuses to follow a link that etcd's user has put in the data directory", async () => {
+it("a recovery refuses to follow a link that etcd's user has put in the data directory", async () => {
   const outside = await mkdtemp(path.join(tmpdir(), 'kloset-outside-'));
   try {
     await writeFile(path.join(outside, 'shadow'), 'x');

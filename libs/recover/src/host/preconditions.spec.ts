@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { countRestoredBytes, parseMountPoints, requireSpace } from './preconditions.ts';
 
-it('parses mount points, including those with spaces', () => {
+it('the check of preconditions parses mount points, including those with spaces', () => {
   const info =
     '22 1 0:21 / /proc rw,relatime - proc proc rw\n' +
     '30 1 8:1 / /var/lib/etcd/member/wal rw shared:1 - ext4 /dev/sdb1 rw\n' +
@@ -12,7 +12,7 @@ it('parses mount points, including those with spaces', () => {
 
 const holding = (bytes: number) => ({ buckets: [{ name: 'key', rows: 1, bytes, sequence: '0' }] });
 
-it("refuses a recovery if etcd's disk is too small, even if the data directory does not exist yet", async () => {
+it("the check of preconditions refuses a recovery if etcd's disk is too small, even if the data directory does not exist yet", async () => {
   const folder = path.join(tmpdir(), 'no', 'such', 'folder');
   await expect(requireSpace(folder, countRestoredBytes(holding(1e18)))).rejects.toThrow(
     /free, but the recovery needs/,

@@ -9,7 +9,7 @@ const [CA, SA] = [file('etc/kubernetes/pki/ca.crt'), file('etc/kubernetes/pki/sa
 const files = { root: mkdtempSync(path.join(tmpdir(), 'kloset-host-')) };
 afterAll(() => rmSync(files.root, { recursive: true, force: true }));
 
-it('removes the files that a recovery restored, including those from before its journal, but none of an earlier recovery', async () => {
+it('an undo removes the files that a recovery restored, including those from before its journal, but none of an earlier recovery', async () => {
   const context = { files, report: { note: () => undefined } } as unknown as Parameters<
     typeof restoreAttachedFiles
   >[0];

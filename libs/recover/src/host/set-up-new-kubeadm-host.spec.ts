@@ -2,7 +2,7 @@ import { adaptFilesToNewHost } from './set-up-new-kubeadm-host.ts';
 
 const file = (name: string, text = '') => ({ name, mode: 0o600, bytes: Buffer.from(text), wholePath: true });
 
-it("gives a blank host the old host's files with its own name and address, and none of the old host's keys", () => {
+it("a recovery gives a blank host the old host's files with its own name and address, and none of the old host's keys", () => {
   const manifest = (name: string, address: string): string =>
     `- --name=${name}\n- --initial-cluster=cp10=https://10.0.0.10:2380,${name}=https://${address}:2380\n- --listen=https://${address}:2379\n`;
   const { files } = adaptFilesToNewHost(

@@ -16,15 +16,15 @@ async function countRequests(answers: readonly ApiAnswer[], timeoutMs?: number):
   return requests;
 }
 
-it('waits until the API server is healthy', async () => {
+it('a recovery waits until the API server is healthy', async () => {
   expect(await countRequests([starting, { ok: true, text: 'ok' }])).toBe(2);
 });
 
-it('does not wait for an API server that rejects the admin credentials', async () => {
+it('a recovery does not wait for an API server that rejects the admin credentials', async () => {
   expect(await countRequests([{ ok: false, text: 'HTTP 401 Unauthorized' }])).toBe(1);
 });
 
-it('gives up without an error on an API server that stays unhealthy, and says what it answers', async () => {
+it('a recovery gives up without an error on an API server that stays unhealthy, and says what it answers', async () => {
   expect(await countRequests([], 0)).toBe(1);
   expect(report.waitingFor).toHaveBeenLastCalledWith(expect.stringContaining(starting.text));
 });

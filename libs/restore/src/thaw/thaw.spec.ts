@@ -16,7 +16,7 @@ import { thaw, waitUntilThawed } from './thaw.ts';
 const HOUR = 3_600_000;
 const WISH = { tier: 'standard', days: 3 } as const;
 
-describe('thawing', () => {
+describe('retrieval from cold storage', () => {
   let test: TestStore;
   let cold: ColdStorage;
   let names: string[];
@@ -295,7 +295,7 @@ describe('a price list', () => {
   });
 });
 
-it('thaws the original chunk if it exists, and otherwise its replacement object', async () => {
+it('a retrieval requests the original chunk if it exists, and otherwise its replacement object', async () => {
   const test = await makeTestStore();
   try {
     const { id, needs } = await putSnapshot(test, '2026-11-24T19:00:00.000Z', 2);

@@ -3,7 +3,7 @@ import { defineConformanceSuite } from '../conformance.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { openWithEnvironment } from './testing/open-with-environment.ts';
 
-await describeWith(requireAzurite(), 'on Azurite', (program) => {
+await describeWith(requireAzurite(), 'on Azurite,', (program) => {
   let server: AzuriteServer;
   let places = 0;
 

@@ -18,7 +18,7 @@ import { IDENTITY_HEADER, startTokenServer, TENANT, type TokenServer } from './t
 
 const folder = temporaryFolder();
 
-await describeWith(requireAzurite(), 'on a server that checks signatures', (program) => {
+await describeWith(requireAzurite(), 'on a server that checks signatures,', (program) => {
   let server: AzuriteServer;
   let connectionString: string;
   let sasToken: string;
@@ -149,7 +149,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
   });
 });
 
-await describeWith(requireAzurite(), 'on a server that accepts bearer tokens', (program) => {
+await describeWith(requireAzurite(), 'on a server that accepts bearer tokens,', (program) => {
   let server: AzuriteServer;
   let tokens: TokenServer;
   let trusted: NodeJS.ProcessEnv;

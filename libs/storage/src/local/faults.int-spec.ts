@@ -10,7 +10,7 @@ import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
 
 const kibibyte = 1024;
 
-needs('mount').describe('on a file system in memory', () => {
+needs('mount').describe('on a file system in memory,', () => {
   let folder = '';
   const mount = (...options: readonly string[]): void => {
     expect(spawnSync('mount', [...options, folder]).status).toBe(0);
@@ -139,7 +139,7 @@ needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
   });
 });
 
-describe('with missing permissions', () => {
+describe('with missing permissions,', () => {
   const root = temporaryRoot();
   const isRoot = process.getuid?.() === 0;
   const unprivilegedUid = 65534;

@@ -29,7 +29,7 @@ function gateBeforeFlush(disk: Disk, folder: string): Gate {
   };
 }
 
-describe('after a power cut', () => {
+describe('after a power cut,', () => {
   const root = temporaryRoot();
   let disk: PowerCutDisk;
   let storage: Storage;

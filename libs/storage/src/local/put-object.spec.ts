@@ -63,10 +63,10 @@ async function recordPutCalls(root: string): Promise<DiskCall[]> {
   return calls.slice(0, calls.lastIndexOf('syncFolder', calls.lastIndexOf('unlink')) + 1);
 }
 
-describe('a put that fails', () => {
+describe('a put', () => {
   const root = temporaryRoot();
 
-  it('makes all the system calls that the other tests interrupt', async () => {
+  it('makes all the system calls that the following tests make fail', async () => {
     const calls = await recordPutCalls(root.path);
     for (const call of [
       'create',
@@ -124,7 +124,7 @@ describe('a put that fails', () => {
   }
 
   it.each(['ENOSPC', 'EIO', 'EDQUOT', 'ESTALE', 'EROFS'])(
-    'with %s at any call leaves a complete object or nothing, cleans up, and can be repeated',
+    'that fails with %s at any call leaves a complete object or nothing, cleans up, and can be repeated',
     async (code) => {
       let at = 1;
       while (await breakAt(at, code, false)) at += 1;
@@ -132,13 +132,13 @@ describe('a put that fails', () => {
     },
   );
 
-  it('because the process dies at any call leaves a complete object or nothing', async () => {
+  it('whose process dies at any call leaves a complete object or nothing', async () => {
     let at = 1;
     while (await breakAt(at, 'EIO', true)) at += 1;
     expect(at).toBeGreaterThan(15);
   });
 
-  it('because it is aborted in the middle leaves nothing at all', async () => {
+  it('that is aborted in the middle leaves nothing', async () => {
     const controller = new AbortController();
     const disk = withDiskHook((call) => {
       if (call === 'write') controller.abort(new Error('enough'));
@@ -150,7 +150,7 @@ describe('a put that fails', () => {
     expect(await listTemporaryFiles(root.path)).toEqual([]);
   });
 
-  it('for lack of space reports a non-retryable error with advice', async () => {
+  it('to a full disk reports a non-retryable error with advice', async () => {
     const full = withDiskHook((call) => {
       if (call === 'write') throw systemError('ENOSPC', 'write');
     });
@@ -165,7 +165,7 @@ describe('a put that fails', () => {
     expect(await listNames(storage, '')).toEqual([]);
   });
 
-  it('because a folder was removed meanwhile is retried and succeeds', async () => {
+  it('whose folder was removed meanwhile is retried and succeeds', async () => {
     let removals = 0;
     const disk = withDiskHook(async (call) => {
       if (call !== 'link' || removals > 0) return;
@@ -179,14 +179,14 @@ describe('a put that fails', () => {
     expect(await listTemporaryFiles(root.path)).toEqual([]);
   });
 
-  it('because the temporary folder was removed is retried and succeeds', async () => {
+  it('whose temporary folder was removed is retried and succeeds', async () => {
     const storage = await openLocal(root.path, {});
     await storage.put('first', bytes);
     await rm(path.join(root.path, temporaryFolderName), { recursive: true });
     expect(await storage.put('second', bytes)).toBe('created');
   });
 
-  it('because the reply to its own link was lost still returns "created"', async () => {
+  it('that loses the reply to its link still returns "created"', async () => {
     let lost = false;
     const real = withDiskHook(() => undefined);
     const storage = await openLocal(
@@ -206,7 +206,7 @@ describe('a put that fails', () => {
     expect(lost).toBe(true);
   });
 
-  it('because the object is repeatedly created and deleted reports a retryable error', async () => {
+  it('of an object that is repeatedly created and deleted reports a retryable error', async () => {
     const taken = withDiskHook((call) => {
       if (call === 'link') throw systemError('EEXIST', 'link');
     });
@@ -216,7 +216,7 @@ describe('a put that fails', () => {
   });
 
   it.each(['EPERM', 'ENOTSUP', 'ENOSYS'])(
-    'because hard links are unsupported (%s) says so, and no store can be created there',
+    'reports that hard links are unsupported (%s), and no store can be created there',
     async (code) => {
       const disk = withDiskHook((call) => {
         if (call === 'link') throw systemError(code, 'link');
@@ -238,7 +238,7 @@ describe('a put that fails', () => {
     },
   );
 
-  it('because its folder cannot be created, as in /proc, says so', async () => {
+  it('reports that its folder cannot be created, as in /proc', async () => {
     const disk = withDiskHook((call, folder) => {
       if (call === 'makeFolder' && folder.endsWith('fresh')) throw systemError('ENOENT', 'mkdir');
     });
@@ -250,7 +250,7 @@ describe('a put that fails', () => {
     });
   });
 
-  it('only at chmod, on a file system without modes, still succeeds', async () => {
+  it('succeeds on a file system without modes, where chmod fails', async () => {
     const disk = withDiskHook((call) => {
       if (call === 'chmod') throw systemError('ENOTSUP', 'fchmod');
     });
@@ -258,7 +258,7 @@ describe('a put that fails', () => {
     expect(await storage.put(name, bytes)).toBe('created');
   });
 
-  it('only at flushing folders still succeeds, without claiming durableFolders', async () => {
+  it('succeeds where folders cannot be flushed, without claiming durableFolders', async () => {
     const disk = withDiskHook((call) => {
       if (call === 'syncFolder') throw systemError('EINVAL', 'fsync');
     });

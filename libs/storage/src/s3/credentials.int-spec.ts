@@ -122,7 +122,7 @@ describe('a profile in the address', () => {
   });
 });
 
-await describeWith(requireMinio(), 'on a server that checks signatures', (program) => {
+await describeWith(requireMinio(), 'on a server that checks signatures,', (program) => {
   let server: MinioServer;
   beforeAll(async () => {
     server = await MinioServer.start(program, { MINIO_SITE_REGION: 'us-east-1' });
@@ -186,13 +186,13 @@ await describeWith(requireMinio(), 'on a server that checks signatures', (progra
   });
 });
 
-describe('expired credentials are reported with advice on renewing them:', () => {
+describe('expired credentials', () => {
   const address = 's3://bucket/?endpoint=http://127.0.0.1:9';
 
   it.each([
     ['the SSO session has expired', { accessToken: 'token', expiresAt: '2026-01-01T00:00:00Z' }],
     ['there is no valid SSO session', undefined],
-  ])('%s', async (expectedMessage, token) => {
+  ])('are reported with advice on renewing them when %s', async (expectedMessage, token) => {
     const profile = ['sso_session = company', 'sso_account_id = 123456789012', 'sso_role_name = backups'];
     const session = ['sso_start_url = https://example.com/start', 'sso_region = us-east-1'];
     const config = ['[profile work]', ...profile, '[sso-session company]', ...session, ''];
@@ -210,7 +210,7 @@ describe('expired credentials are reported with advice on renewing them:', () =>
     });
   });
 
-  it('the web identity token has expired', async () => {
+  it('are reported with advice on renewing them when the web identity token has expired', async () => {
     const sts = await startHostileServer();
     sts.answer((_request, response) => {
       response.writeHead(400, { 'content-type': 'text/xml' });
@@ -311,7 +311,7 @@ describe('the credentials of an instance role', () => {
   });
 });
 
-await describeWith(requireMoto(), 'on a server that supports STS', (program) => {
+await describeWith(requireMoto(), 'on a server that supports STS,', (program) => {
   let server: MotoServer;
   beforeAll(async () => {
     server = await MotoServer.start(program);

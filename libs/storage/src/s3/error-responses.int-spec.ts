@@ -121,7 +121,7 @@ describe('S3 errors are translated:', () => {
     [503, 'SlowDown', 'storage.throttled', 'the server is throttling requests'],
     [501, 'NotImplemented', 'storage.unsupported', 'the server does not support this request'],
     [507, 'InsufficientStorage', 'storage.full', 'the server has no space left'],
-  ])('%i %s', async (status, code, ours, words) => {
+  ])('%i %s becomes %s', async (status, code, ours, words) => {
     answer(status, code);
     const error = await captureError(url);
     expect(error.code).toBe(ours);

@@ -21,10 +21,10 @@ import { type S3Connection } from './s3-connection.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
-await describeWith(requireMinio(), 'on MinIO', (program) =>
+await describeWith(requireMinio(), 'on MinIO,', (program) =>
   describeLocksAndVersions(() => MinioServer.start(program)),
 );
-await describeWith(requireVersitygw(), 'on versitygw', (program) =>
+await describeWith(requireVersitygw(), 'on versitygw,', (program) =>
   describeLocksAndVersions(() => VersityServer.start(program)),
 );
 

@@ -5,7 +5,7 @@ import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: false };
 
-await describeWith(requireMinio(), 'on MinIO', (program) => {
+await describeWith(requireMinio(), 'on MinIO,', (program) => {
   let server: MinioServer;
 
   beforeAll(async () => {
@@ -31,7 +31,7 @@ await describeWith(requireMinio(), 'on MinIO', (program) => {
 
   defineConformanceSuite('a storage in a bucket', () => placeIn('plain'), claimed, { inOneProcess: true });
 
-  it('reports a quota or revoked credentials for uploads of every size, instead of a reset connection', async () => {
+  it('a put reports a quota or revoked credentials for uploads of every size, instead of a reset connection', async () => {
     await server.makeBucket('small');
     await server.setQuota('small', 1);
     const storage = openWithCredentials(server.url('small'), await server.addUser('writer'));

@@ -51,7 +51,7 @@ describe('a write that failed without a reason', () => {
     ['is ENOSPC if few blocks are free', { f_bavail: 10 }, 'ENOSPC'],
     ['is EROFS on a read-only file system', { f_flag: 1 }, 'EROFS'],
     ['stays unexplained otherwise', {}, undefined],
-  ])('%s', async (_, reported, code) => {
+  ])("is diagnosed from the file system's statistics, and %s", async (_, reported, code) => {
     const connection = connectionThat(() => ({ ...usual, ...reported }));
     expect((await diagnoseWriteFailure(connection, '/srv/a', 'write', undefined))?.code).toBe(code);
   });

@@ -11,7 +11,7 @@ import { openStorage } from '../open-storage.ts';
 const SAME_AS_ON_DISK =
   /invalid names|a prefix that|buffers of the caller|lie wholly inside|exceeds maxBytes|of its own|sorts by the bytes|only start like it|after a given name/;
 
-await describeWith(requireSshd(), 'on OpenSSH', (program) => {
+await describeWith(requireSshd(), 'on OpenSSH,', (program) => {
   let server: SshServer;
   let places = 0;
   beforeAll(async () => {

@@ -159,7 +159,7 @@ describe('the clients in a plan', () => {
   });
 });
 
-describe('planning', () => {
+describe('planning a RestoreRun', () => {
   it.each<[string, PlanCase, string]>([
     ['Gardener', ownedBy('druid.gardener.cloud/v1alpha1'), 'sidecar owns the data directory'],
     ['k0smotron', ownedBy('k0smotron.io/v1beta1'), 'k0smotron manages this etcd'],

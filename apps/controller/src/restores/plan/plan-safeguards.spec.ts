@@ -26,7 +26,7 @@ function createApi(plan: FakeRestoreApi['plan']): FakeRestoreApi {
   return Object.assign(new FakeRestoreApi(), { plan });
 }
 
-describe('the places of the new volumes', () => {
+describe('the zones of the new volumes', () => {
   const labelSelector = { matchLabels: { app: 'etcd' } };
   const apart = (topologyKey: string): Partial<PodSpec> => ({
     affinity: {
