@@ -70,7 +70,7 @@ describe('former option names', () => {
     ['write-back latest k', '--write-past-the-api-server', 'bypassApiServer', true],
     ['keys rotate', '--shut-out carol', 'revoke', ['carol']],
     ['recover', '--alone', 'dropOtherMembers', true],
-  ])('%s %s sets %s', async (command, flags, key, value) => {
+  ])('`%s %s` still sets the option %s', async (command, flags, key, value) => {
     expect((await parse(`${command} ${flags}`))[key]).toEqual(value);
     expect((await parse(command))[key]).not.toEqual(value);
   });
@@ -81,7 +81,7 @@ describe('former option names', () => {
     ['follow', 'ETCD_KLOSET_EVERY', '10s', 'interval', 10_000],
     ['forget', 'ETCD_KLOSET_EVERY', '1h', 'backupInterval', 3_600_000],
     ['prune', 'ETCD_KLOSET_KEEP_FOLLOWED', '1d', 'keepChangeLog', 86_400_000],
-  ])('%s still reads %s', async (command, variable, text, key, value) => {
+  ])('`%s` still reads the variable %s', async (command, variable, text, key, value) => {
     expect((await parse(command, { [variable]: text }))[key]).toBe(value);
   });
 

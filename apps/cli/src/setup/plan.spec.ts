@@ -54,10 +54,13 @@ describe('the protection of the backups', () => {
     [{ lock: LOCK }, false, true],
     [{ lock: LOCK, canDelete: false }, false, false],
     [{ lock: LOCK, hasOtherClusters: true }, false, false],
-  ])('with %j needs consent: %s, and lets the hosts prune: %s', (change, needsConsent, prunes) => {
-    const protection = { ...EXPOSED, ...change };
-    expect([needsConsentToDelete(protection), mayHostsPrune(protection)]).toEqual([needsConsent, prunes]);
-  });
+  ])(
+    'with %j asks for consent to deletions (%s), and lets the hosts prune (%s)',
+    (change, needsConsent, prunes) => {
+      const protection = { ...EXPOSED, ...change };
+      expect([needsConsentToDelete(protection), mayHostsPrune(protection)]).toEqual([needsConsent, prunes]);
+    },
+  );
 
   it("uses the bucket's own terms, and no lock that the server does not enforce", () => {
     const report = {
