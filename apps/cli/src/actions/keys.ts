@@ -73,7 +73,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
     warnings.forEach(report.warn);
     if (credential.announcingPublicKey === undefined) {
       report.warn(
-        `${file} was created by an earlier release, so a stolen maintenance key could disable it. Create it again with \`etcd-kloset keys ${credential.role}\``,
+        `${file} was created by an earlier release, so a stolen maintenance key could disable it. Create it again with \`etcd-kloset keys ${describeRole(credential.role)}\``,
       );
     }
     credentials.push({ file, credential, isGood: credential.current >= newest });

@@ -64,8 +64,8 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const [errors, setErrors] = useState<FormErrors>({});
   const nextRuns = useNextRuns(values);
   /** The form is longer than a screen, so the first error must come into view. */
-  const showErrors = (found: FormErrors = {}): void => {
-    flushSync(() => setErrors(found));
+  const showErrors = (newErrors: FormErrors = {}): void => {
+    flushSync(() => setErrors(newErrors));
     form.current?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
   };
   const showApiErrors = (error: unknown): void => showErrors(findFieldErrors(error));
@@ -127,9 +127,9 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const policies = store?.retentionFor ?? [];
   const submit = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
-    const found = validate(values);
-    showErrors(found);
-    if (Object.keys(found).length === 0) save.mutate();
+    const newErrors = validate(values);
+    showErrors(newErrors);
+    if (Object.keys(newErrors).length === 0) save.mutate();
   };
   const testConnection = (): void => {
     const { endpoints } = validate(values);

@@ -170,8 +170,8 @@ export type HashAnswer = z.infer<typeof hashAnswerSchema>;
 
 /** @throws KlosetStoreError `object.malformed` if the summary is too large for `decodeSummary` */
 export function encodeSummary(summary: SnapshotSummary): Uint8Array {
-  const plain = new TextEncoder().encode(JSON.stringify(summary));
-  if (!hasTooManyElements(plain)) return plain;
+  const plaintext = new TextEncoder().encode(JSON.stringify(summary));
+  if (!hasTooManyElements(plaintext)) return plaintext;
   throw new KlosetStoreError(
     'object.malformed',
     `the snapshot summary is too large to be read back: it lists ${summary.attachments.length} attachments`,
@@ -180,10 +180,10 @@ export function encodeSummary(summary: SnapshotSummary): Uint8Array {
 }
 
 /** @throws KlosetStoreError `object.malformed`, `store.newer-format`. */
-export function decodeSummary(plain: Uint8Array): SnapshotSummary {
+export function decodeSummary(plaintext: Uint8Array): SnapshotSummary {
   let json: unknown;
   try {
-    json = parseJson(plain);
+    json = parseJson(plaintext);
   } catch (cause) {
     throw new KlosetStoreError('object.malformed', 'the summary of a snapshot is not JSON', { cause });
   }

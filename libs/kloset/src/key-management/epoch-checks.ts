@@ -181,5 +181,5 @@ function requireKeysValid(
 function renewalAdvice({ role, clusterOnly }: KeyRing): string {
   if (role === 'owner') return 'ask another owner to add you again with `etcd-kloset keys add`';
   const clusterFlag = clusterOnly === undefined ? '' : ` --cluster ${JSON.stringify(clusterOnly.name)}`;
-  return `ask the store's owner to create a new one with \`etcd-kloset keys ${role}${clusterFlag}\``;
+  return `ask the store's owner to create a new one with \`etcd-kloset keys ${describeRole(role)}${clusterFlag}\``;
 }

@@ -362,7 +362,7 @@ export async function readCredentialRing(
     throw new KlosetStoreError(
       'key.wrong-kind',
       `${file} holds a ${describeRole(credential.role)} key, but a ${describeRole(role)} key is needed here.`,
-      { advice: `An owner can create one with \`etcd-kloset keys ${role}\`.` },
+      { advice: `An owner can create one with \`etcd-kloset keys ${describeRole(role)}\`.` },
     );
   }
   return createCredentialRing(credential);
