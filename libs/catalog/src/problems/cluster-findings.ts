@@ -75,7 +75,10 @@ export function massDeletionToken({
   return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}`;
 }
 
-function* findChangeLogProblems({ changeLog, follower }: ClusterEvidence, now: Date): Generator<Finding> {
+function* findChangeLogProblems(
+  { backups, changeLog, follower }: ClusterEvidence,
+  now: Date,
+): Generator<Finding> {
   if (changeLog?.unusable !== undefined)
     yield {
       code: 'change-log.unusable',
@@ -86,6 +89,8 @@ function* findChangeLogProblems({ changeLog, follower }: ClusterEvidence, now: D
   if (changeLog?.mismatch !== undefined)
     yield {
       code: 'change-log.mismatch',
+      // Once a snapshot shows a corrupt member, `etcd.corrupt` takes over the identity, and this becomes its consequence.
+      ...(backups?.latest?.proof === 'mismatch' && { subject: 'change-log' }),
       cause: `Verification failed: ${changeLog.mismatch}.`,
       remedy: 'Take a full backup. Its verification shows whether an etcd member is corrupt.',
       action: 'back-up',

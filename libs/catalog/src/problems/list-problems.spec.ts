@@ -2,7 +2,7 @@ import { type ClusterEvidence, type Evidence, type ServiceEvidence, type StoreEv
 import { assessHealth, getRpoState, listProblemSamples } from './health.ts';
 import { listIncidents } from './link-causes.ts';
 import { listProblems } from './list-problems.ts';
-import { type ProblemList } from './problem.ts';
+import { type Problem, type ProblemList } from './problem.ts';
 
 const START = Date.parse('2026-05-01T00:00:00Z');
 const MINUTE = 60_000;
@@ -153,6 +153,23 @@ describe('a cluster whose backups stop', () => {
     expect(health('a').status).toBe('healthy');
     expect(derive(11, [failing])).toEqual(['backup.failed a']);
     expect([listIncidents(list!)[0]?.severity, health('a').status]).toEqual(['critical', 'unhealthy']);
+  });
+});
+
+describe('a corrupt member', () => {
+  it('is one incident when first the follower and then a backup detects it', () => {
+    const changeLog = { mismatch: 'the members have different hashes' };
+    expect(derive(1, [cluster('a', 0, { changeLog })])).toEqual(['change-log.mismatch a']);
+    const [{ id, since }] = list!.problems as [Problem];
+    const { backups } = cluster('a', 2);
+    const latest = { ...backups!.latest!, proof: 'mismatch' } as const;
+    const corrupt = cluster('a', 2, { changeLog, backups: { ...backups!, latest } });
+    expect(derive(2, [corrupt])).toEqual(['etcd.corrupt a']);
+    expect(list!.problems).toMatchObject([
+      { id, since },
+      { code: 'change-log.mismatch', causedBy: id },
+    ]);
+    expect(derive(3, [cluster('a', 3)])).toEqual([]);
   });
 });
 

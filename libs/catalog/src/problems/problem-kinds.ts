@@ -86,12 +86,16 @@ export const PROBLEM_KINDS = {
   }),
   'backup.incomplete': kind('critical', 'Incomplete backup', ['store.damaged']),
   'backup.revoked-key': kind('critical', 'Revoked key in use', ['snapshot.found']),
-  'etcd.corrupt': kind('critical', 'Corrupt etcd member', ['backup.mismatch'], { explains: ['etcd.alarm'] }),
+  'etcd.corrupt': kind('critical', 'Corrupt etcd member', ['backup.mismatch'], {
+    explains: ['etcd.alarm', 'change-log.mismatch'],
+  }),
   'etcd.alarm': kind('critical', 'etcd alarm', ['backup.mismatch'], { explains: ['etcd.near-quota'] }),
   'change-log.unusable': kind('critical', 'Change log unusable', ['cluster.gap'], {
     explains: ['change-log.gap'],
   }),
-  'change-log.mismatch': kind('critical', 'Change log differs from etcd', ['backup.mismatch']),
+  'change-log.mismatch': kind('critical', 'Change log differs from etcd', ['backup.mismatch'], {
+    family: 'etcd.corrupt',
+  }),
   'change-log.lagging': kind('critical', 'Continuous backup behind', ['cluster.behind'], {
     explains: ['change-log.gap'],
   }),

@@ -335,6 +335,8 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     code: 'change-log.mismatch',
     options: () => ({ etcd: { members: 3 } }),
     async prepare(site) {
+      // A follower compares the last 16 revisions with its member, and would take a snapshot if the damage were among them.
+      for (let index = 0; index < 20; index++) await site.client.put('/counter', 'before');
       await site.backUp();
       repairs.set(site, await falsifyMember(site));
       await followWrites(site, 4);
