@@ -4,8 +4,6 @@ import ts from 'typescript';
 import { findCommands, findInvalidCommands, UNKNOWN_TEXT } from './testing/printed-commands.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
-/** One message still suggests `keys keeper`, which works as an alias. */
-const ACCEPTED_FORMER_NAME = /^libs\/kloset\/src\/prune\/prune-errors\.ts: .*now called keys maintenance/;
 
 function readFiles(pattern: string): { file: string; text: string }[] {
   return globSync(pattern, { cwd: ROOT })
@@ -41,7 +39,7 @@ async function expectValidCommands(files: readonly { file: string; texts: string
   const problems: string[] = [];
   for (const { file, texts } of files)
     problems.push(...(await findInvalidCommands(texts)).map((problem) => `${file}: ${problem}`));
-  expect(problems.filter((problem) => !ACCEPTED_FORMER_NAME.test(problem))).toEqual([]);
+  expect(problems).toEqual([]);
   expect(files.flatMap(({ texts }) => texts.flatMap(findCommands)).length).toBeGreaterThanOrEqual(atLeast);
 }
 

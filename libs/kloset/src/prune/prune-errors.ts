@@ -30,7 +30,7 @@ export function retiredKeyError(ids: readonly string[]): KlosetStoreError {
     `snapshot ${ids[0]!}${more} was forgotten with a retired maintenance key and is therefore kept`,
     {
       advice:
-        'Create a new maintenance key with `etcd-kloset keys keeper` and run `etcd-kloset forget` with it, or cancel with `forget --undo`. If all maintenance jobs already use a new key, the old one was stolen.',
+        'Create a new maintenance key with `etcd-kloset keys maintenance` and run `etcd-kloset forget` with it, or cancel with `forget --undo`. If all maintenance jobs already use a new key, the old one was stolen.',
       context: { snapshot: ids[0] },
     },
   );
