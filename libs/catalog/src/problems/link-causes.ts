@@ -34,6 +34,11 @@ const CATCH_UP_MS = 15 * 60_000;
  */
 export function linkCauses(candidates: readonly Candidate[], options: LinkOptions): Problem[] {
   const earlier = new Map(options.previous?.problems.map((problem) => [problem.id, problem]));
+  const explainedIds = new Set(
+    [...earlier.values(), ...(options.previous?.pending ?? [])]
+      .filter(({ severity }) => severity === 'info')
+      .map(({ id }) => id),
+  );
   const causes: Problem[] = [];
   const linked = candidates.map((candidate): Problem => {
     const before = earlier.get(candidate.problem.id);
@@ -45,7 +50,8 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
     const cause = possible.find(({ endedAt }) => endedAt === undefined) ?? possible[0];
     // A gap stays in the list for a while. If its cause was reported, it must not become an incident when the cause ends.
     const isExplainedGap =
-      candidate.problem.code === 'change-log.gap' && (cause !== undefined || before?.severity === 'info');
+      candidate.problem.code === 'change-log.gap' &&
+      (cause !== undefined || explainedIds.has(candidate.problem.id));
     const severity = isExplainedGap ? 'info' : candidate.problem.severity;
     const problem = { ...candidate.problem, severity, causedBy: cause?.id };
     if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined) causes.push(problem);

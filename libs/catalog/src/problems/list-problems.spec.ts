@@ -296,6 +296,18 @@ it('reports a loss of data as one incident and one alert, also if its snapshot a
   expect(derive(6, [cluster('a', 6)], {}, services)).toEqual(['change-log.gap a']);
 });
 
+it('does not report a gap after its cause has ended, also if the gap had not opened by then', () => {
+  const gap = { code: 'change-log.gap', cluster: 'a', since: at(1), cause: 'Gap.', remedy: 'Wait.' } as const;
+  const services = { reported: [{ ...gap, subject: 'a' }] };
+  const dataLoss = { detectedAt: at(1), message: 'etcd lost its data', snapshot: at(0) };
+  const emptied = cluster('a', 1);
+  const lost = { ...emptied, backups: { ...emptied.backups!, dataLoss } };
+  expect(derive(1.5, [lost], {}, services)).toEqual(['etcd.data-lost a']);
+  expect(list!.pending).toMatchObject([{ code: 'change-log.gap' }]);
+  derive(3, [cluster('a', 3)], {}, services);
+  expect(list!.problems).toMatchObject([{ code: 'change-log.gap', severity: 'info' }]);
+});
+
 it('does not blame the follower service for a follow command that died', () => {
   const follower = { storedUntil: at(0), maxLagMs: MINUTE, isOptional: true };
   for (const minute of [5, 7])
