@@ -56,7 +56,7 @@ export async function resolveTime(
   // A later snapshot may still hold the revision, and only the older change log knows its time.
   let history = all.some(isCertainBase)
     ? await readRecentHistory(cluster, all.slice(first), () => Promise.resolve(all), signal)
-    : await readHistory(cluster, all, signal, +time);
+    : await readHistory(cluster, all, signal, 0);
   let damaged = await findKnownDamage(cluster, history.timelines, signal);
   if (damaged.size > 0 && first > 0) {
     history = await readHistory(cluster, all, signal);

@@ -197,7 +197,9 @@ function describeSegment(
   if (last === undefined || missed !== undefined || lost !== undefined) return undefined;
   const states = statesAfter(last.state, after);
   const isTimely = (state: State): boolean =>
-    writer.observations.some((each) => each.state === state && each.at - state.writtenAt < 100);
+    writer.observations.some(
+      (each) => each.state === state && each.era === last.era && each.at - state.writtenAt < 100,
+    );
   const timelyStates = writeTimes === '' || clockError !== undefined ? [] : states.filter(isTimely);
   const { state, era, at } = last;
   return {

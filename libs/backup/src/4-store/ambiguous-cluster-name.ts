@@ -210,17 +210,17 @@ async function hasClaimExpired(
  * Returns the snapshot id for `contestedBy`. The cluster that had the name first gets it back with its next backup, although that
  * cluster may be the one that was backed up by mistake.
  *
- * @param previous the snapshot that the new one descends from
+ * @param previous the last backup, from which a contest is carried on
  */
 export function findContestingSnapshotId(
   { etcd, time }: Pick<Newcomer, 'etcd' | 'time'>,
   previous: SnapshotSummary | undefined,
-  { ambiguous }: Pick<OwnParent, 'ambiguous'>,
+  { ambiguous, snapshot: parent }: Pick<OwnParent, 'ambiguous' | 'snapshot'>,
 ): string | undefined {
   const isContested =
     ambiguous !== undefined &&
-    previous !== undefined &&
-    ![{ etcd }, previous].some((each) => isSameEtcd(ambiguous, each));
+    parent !== undefined &&
+    ![{ etcd }, parent.summary].some((each) => isSameEtcd(ambiguous, each));
   const id = isContested ? ambiguous.id : previous?.contestedBy;
   return id !== undefined && +time - +timeOfId(id) < CLAIM_EXPIRY_MS ? id : undefined;
 }
