@@ -162,8 +162,9 @@ function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
     isRight: (state) => tips.includes(state),
     isEarlier,
     mustAnswer: newestRestorable !== undefined,
+    // An etcd at revision 1 has no writes that could be left out.
     isTooEarly: (state) =>
-      time === 'now' && newestRestorable !== undefined && !isAncestorOrSelf(newestRestorable, state),
+      time === 'now' && (newestRestorable?.revision ?? 1) > 1 && !isAncestorOrSelf(newestRestorable!, state),
   };
 }
 
