@@ -69,7 +69,7 @@ Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE. 
 A command that needs a store and names none reads /etc/etcd-kloset, or the folder in ETCD_KLOSET_HOST_CONFIG.
 
 Exit codes:
-${EXIT_CODES.map(([code, description]) => `  ${code.padEnd(10)}${description}`).join('\n')}
+${EXIT_CODES.map(([code, description]) => `  ${code.padEnd(15)}${description}`).join('\n')}
 
 Examples:
   # create a store, and a writer key for the machine that takes the backups
