@@ -27,6 +27,7 @@ import {
   describeDoubtAboutOrder,
   findCurrentTimeline,
   findNewerImport,
+  findNewerSegmentsWithoutBase,
   findNewestPiece,
   findSegmentsWithoutBase,
   isImport,
@@ -144,8 +145,7 @@ export function findTimelineEnd(
     if (own.some((each) => isObservation(each) && each.to > reached))
       return `the change log has a gap after revision ${reached}`;
     if (!isCurrent) return undefined;
-    const hasOrphans = findSegmentsWithoutBase(history, observedAtMs(findNewestPiece(timeline))).length > 0;
-    return hasOrphans
+    return findNewerSegmentsWithoutBase(history, timeline).length > 0
       ? 'the newest changes belong to a timeline that has no snapshot'
       : describeDoubtAboutOrder(history, timeline);
   };
@@ -223,7 +223,7 @@ export async function findNewestWriteAfterSnapshot(
   if (current === undefined || findNewerImport(history.timelines, current)?.id === summary.id)
     return undefined;
   const pieces = isImport(current)
-    ? findSegmentsWithoutBase(history, observedAtMs(summary))
+    ? findNewerSegmentsWithoutBase(history, current)
     : [findNewestPiece(current), ...findSegmentsWithoutBase(history, 0)];
   const newest = pieces.toSorted(compareByObservation).at(-1);
   if (newest === undefined) return undefined;

@@ -71,6 +71,18 @@ export function findSegmentsWithoutBase(
   );
 }
 
+/** Returns those that may have newer writes than a timeline. An imported file may be much older than its time, so its revision counts too. */
+export function findNewerSegmentsWithoutBase(
+  history: StoredHistory,
+  timeline: Timeline,
+): StoredHistory['segments'] {
+  const newest = findNewestPiece(timeline);
+  return findSegmentsWithoutBase(history, 0).filter(
+    (each) =>
+      observedAtMs(each) > observedAtMs(newest) || (isImport(timeline) && each.to > lastRevisionOf(newest)),
+  );
+}
+
 /**
  * Explains why a timeline that seems current may not be. A follower whose machine was suspended or reverted knows only that it received
  * its changes between its last upload and its next connection.
