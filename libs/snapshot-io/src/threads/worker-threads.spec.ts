@@ -35,7 +35,7 @@ beforeAll(() => {
 });
 afterAll(() => scratch.remove());
 beforeEach(() => {
-  // The pool adds a listener to every worker, so spying on `on` reveals the real workers.
+  // The pool listens to the messages of every worker, so spying on `on` reveals the real workers.
   listening = jest.spyOn(Worker.prototype, 'on');
   threads = new WorkerThreads(2);
 });
@@ -44,9 +44,10 @@ afterEach(async () => {
   await threads.close();
 });
 
-/** The threads that were started since the test began. */
+/** The threads that the test has used. An earlier test's idle thread can expire meanwhile, and is left out. */
 function started(): Worker[] {
-  return [...new Set(listening.mock.contexts)] as Worker[];
+  const { contexts, calls } = listening.mock;
+  return [...new Set(contexts.filter((_, index) => calls[index]![0] === 'message'))] as Worker[];
 }
 
 function rowsJob(from = 0, to = rows.length): Extract<ChunkJob, { kind: 'rows' }> {
