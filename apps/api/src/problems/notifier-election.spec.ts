@@ -26,7 +26,7 @@ describe('two replicas', () => {
     get: (key: string) => Promise.resolve(values.get(key) ?? null),
     set(key: string, value: string, ...options: unknown[]) {
       if (isRedisFull) return Promise.reject(new Error('OOM command not allowed'));
-      if (!options.includes('NX') || !values.has(key)) values.set(key, value);
+      if (!options.includes(values.has(key) ? 'NX' : 'XX')) values.set(key, value);
       return Promise.resolve();
     },
     pexpire: () => Promise.resolve(),
@@ -60,6 +60,17 @@ describe('two replicas', () => {
     isRedisFull = true;
   });
   afterEach(() => jest.restoreAllMocks());
+
+  it('notice once that Redis was emptied, although that happened between an election and a save', async () => {
+    isRedisFull = false;
+    await first.state.save(NOTIFIED_STATE);
+    expect(await first.election.elect()).toEqual({ wasRedisEmptied: false });
+    values.clear();
+    await first.state.save(NOTIFIED_STATE);
+    expect(await first.election.elect()).toEqual({ wasRedisEmptied: true });
+    await first.state.save(NOTIFIED_STATE);
+    expect(await first.election.elect()).toEqual({ wasRedisEmptied: false });
+  });
 
   it('leave an outage of Redis to the leader, although it has not notified yet', async () => {
     expect(await elect(first, second)).toEqual([true, false]);

@@ -80,7 +80,7 @@ export class NotifierElection {
   async #electInRedis(): Promise<RedisEvidence> {
     const state = this.#state;
     await withRedisTimeout(probeRedisWrite(this.#boot.fastRedis));
-    const hadCopy = await state.adoptFromRedis();
+    await state.adoptFromRedis();
     let isLeader = await this.#acquireRedisLease();
     state.isRedisAvailable = true;
     if (isLeader && !this.#isLeader) {
@@ -95,7 +95,7 @@ export class NotifierElection {
     await this.#releaseStoreLease();
     this.#isLeader = isLeader;
     this.#outageSince = undefined;
-    return { wasRedisEmptied: !hadCopy && isLeader && state.wasShared };
+    return { wasRedisEmptied: !state.isInRedis && isLeader && state.wasShared };
   }
 
   async #electInStore(): Promise<void> {

@@ -23,6 +23,8 @@ export class SharedState implements NotifierStateStore {
   isRedisAvailable = false;
   /** Whether this or an earlier process is known to have kept a copy in Redis. */
   wasShared = false;
+  /** Whether Redis had a copy when it was last read, or has been given one since. */
+  isInRedis = false;
 
   constructor(boot: NotifierBoot) {
     this.#boot = boot;
@@ -43,10 +45,15 @@ export class SharedState implements NotifierStateStore {
     if (!this.isRedisAvailable) return;
     const { client, prefix } = this.#boot.fastRedis;
     this.wasShared = true;
-    await client.set(keys.notifierState(prefix), JSON.stringify(state)).catch((error: unknown) => {
+    const [key, text] = [keys.notifierState(prefix), JSON.stringify(state)];
+    try {
+      // A copy that Redis loses during a round stays missing, so that the next round notices the loss.
+      await (this.isInRedis ? client.set(key, text, 'XX') : client.set(key, text));
+      this.isInRedis = true;
+    } catch (error) {
       if (toRedisError(error) === undefined) throw error;
       this.isRedisAvailable = false;
-    });
+    }
   }
 
   /** Keeps the list in memory only. A replica that does not notify needs it to derive its next list. */
@@ -54,14 +61,14 @@ export class SharedState implements NotifierStateStore {
     this.#state = { revision: 0, channels: {}, ...this.#state, list };
   }
 
-  /** @returns whether Redis has a copy @throws JobsError `redis.*` */
-  async adoptFromRedis(): Promise<boolean> {
+  /** @throws JobsError `redis.*` */
+  async adoptFromRedis(): Promise<void> {
     const { client, prefix } = this.#boot.fastRedis;
     const text = await orRedisError(client.get(keys.notifierState(prefix)));
-    if (text === null) return false;
+    this.isInRedis = text !== null;
+    if (text === null) return;
     this.#adopt(JSON.parse(text));
     this.wasShared = true;
-    return true;
   }
 
   /** Does nothing if the store has no copy or does not answer. */
