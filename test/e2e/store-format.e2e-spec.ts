@@ -181,6 +181,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
           last: expect.stringMatching(/^[0-9a-f]{32}$/) as string,
           crc: expect.any(Number) as number,
           lastCrc: expect.any(Number) as number,
+          rowBytes: expect.any(Number) as number,
           rowCrcs: expect.stringMatching(/^\S{16}$/) as string,
           chunk: expect.stringMatching(/^[0-9a-f]{64}$/) as string,
           rows: 3,

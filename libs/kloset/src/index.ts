@@ -375,17 +375,14 @@ export {
   rankCompleteSnapshot,
   type KeepReason,
 } from './retention/choose-snapshots-to-keep.ts';
+export { acceptSnapshotAnomalies, applyForgetPlan, type ForgetPlan, planForget } from './retention/forget.ts';
 export {
-  acceptSnapshotAnomalies,
-  applyForgetPlan,
   forgetSnapshot,
-  type ForgetPlan,
   pinSnapshot,
-  planForget,
-  unforget,
   requireForgettable,
+  unforget,
   unpinSnapshot,
-} from './retention/forget.ts';
+} from './retention/pin-or-forget-one.ts';
 export { keepsNothing, validateRetentionRules, type RetentionRules } from './retention/rules.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
 export {

@@ -80,6 +80,8 @@ export const headerSchema = descriptionSchema.extend({
   rowCrcs: z.base64().optional(),
   /** CRC-32C of all rows in their order. */
   crc: crc.optional(),
+  /** The size of all rows before compression. Earlier releases did not record it. */
+  rowBytes: count.optional(),
   /** For each revision with several rows: the revision, then the CRC-32C of each row. etcd forgets their order when it compacts them. */
   several: z.array(z.array(count)).optional(),
   /** SHA-256 of the chunk. */

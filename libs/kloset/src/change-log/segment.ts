@@ -73,6 +73,7 @@ export async function putSegment(
     lastCrc: lastRow && crc32c(lastRow),
     rowCrcs: encodeRowCrcs(description, revisions),
     crc: crc32c(rows.bytes),
+    rowBytes: rows.bytes.length,
     several: several.length === 0 ? undefined : several,
     chunk: hash('sha256', chunk, 'hex'),
   };

@@ -9,7 +9,7 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putMarker } from '../markers/markers.ts';
 import { type DeletionTimings } from '../store/store.ts';
-import { pinSnapshot, unforget } from '../retention/forget.ts';
+import { pinSnapshot, unforget } from '../retention/pin-or-forget-one.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { listReusableObjects, protectFromPrune } from '../pending-deletion/concurrent-prune.ts';
 import { prune } from './prune.ts';

@@ -1,7 +1,7 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { markerName, snapshotName } from '../format/object-names.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
-import { type History, findAlwaysKept } from '../retention/forget.ts';
+import { type History, findAlwaysKept } from '../retention/snapshot-history.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { deletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { announceWithFlag, filterWithoutOldLists } from './full-store.ts';

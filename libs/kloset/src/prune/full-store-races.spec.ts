@@ -10,7 +10,7 @@ import {
 import { deletionListName, snapshotName } from '../format/object-names.ts';
 import { listAfterCommit } from '../pending-deletion/concurrent-prune.ts';
 import { FLAG_BASELINE, IDLE_FLAGS, writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
-import { forgetSnapshot, pinSnapshot, unforget } from '../retention/forget.ts';
+import { forgetSnapshot, pinSnapshot, unforget } from '../retention/pin-or-forget-one.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
 

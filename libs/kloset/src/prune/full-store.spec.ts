@@ -13,7 +13,7 @@ import {
   isIdleFlagId,
   writeMissingIdleFlags,
 } from '../pending-deletion/idle-flags.ts';
-import { forgetSnapshot, pinSnapshot } from '../retention/forget.ts';
+import { forgetSnapshot, pinSnapshot } from '../retention/pin-or-forget-one.ts';
 import { deletionTimings } from '../store/store.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';

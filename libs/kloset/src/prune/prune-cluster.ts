@@ -6,7 +6,7 @@ import { type NeededObject } from '../format/snapshot-map.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
-import { type History } from '../retention/forget.ts';
+import { type History } from '../retention/snapshot-history.ts';
 import { deletionTimings } from '../store/store.ts';
 import { KEEP_FOLLOWED_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';

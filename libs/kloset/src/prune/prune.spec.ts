@@ -16,7 +16,7 @@ import { rotateKeys } from '../key-management/key-rotation.ts';
 import { putMarker } from '../markers/markers.ts';
 import { readDamagedDigests, putDamageNote } from '../damage/damage-notes.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
-import { unforget } from '../retention/forget.ts';
+import { unforget } from '../retention/pin-or-forget-one.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune, type PruneOptions } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';

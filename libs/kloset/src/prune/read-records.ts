@@ -6,7 +6,7 @@ import { readObject } from '../store/read-object.ts';
 import { readReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readObjectsNeededByAnyVersion } from '../locks/list-needed-objects.ts';
-import { type History, readSnapshotHistory } from '../retention/forget.ts';
+import { type History, readSnapshotHistory } from '../retention/snapshot-history.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { unreadableRecordError } from './prune-errors.ts';

@@ -12,13 +12,8 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { putMarker } from '../markers/markers.ts';
-import {
-  acceptSnapshotAnomalies,
-  applyForgetPlan,
-  type ForgetOptions,
-  planForget,
-  unforget,
-} from './forget.ts';
+import { acceptSnapshotAnomalies, applyForgetPlan, type ForgetOptions, planForget } from './forget.ts';
+import { unforget } from './pin-or-forget-one.ts';
 
 const HOUR = 3_600_000;
 let test: TestStore;

@@ -1,0 +1,80 @@
+/* An operator's decisions about single snapshots, which override the retention rules. */
+import { KlosetStoreError } from '../errors.ts';
+import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
+import { deleteMarker, putMarker, replaceMarker } from '../markers/markers.ts';
+import { type PruneWaitOptions, confirmSnapshotKept } from '../pending-deletion/concurrent-prune.ts';
+import { withSummaryCache } from '../snapshots/summary-cache.ts';
+import { findAlwaysKept, readSnapshotHistory } from './snapshot-history.ts';
+
+/**
+ * Forgets one snapshot, regardless of the retention rules.
+ *
+ * @throws `snapshot.stays` if it is pinned, the newest or the newest verified one; `key.needs-keeper`;
+ * StorageError
+ */
+export async function forgetSnapshot(cluster: Cluster, snapshot: string, now = new Date()): Promise<void> {
+  await requireForgettable(cluster, snapshot);
+  await putMarker(cluster, 'forgotten', snapshot, {}, now);
+}
+
+/** @throws KlosetStoreError `snapshot.stays` */
+export async function requireForgettable(cluster: Cluster, snapshot: string): Promise<void> {
+  const listing = await listClusterObjects(cluster);
+  const { present, pinned } = await withSummaryCache(cluster, listing, (read) =>
+    readSnapshotHistory(cluster, listing, read),
+  );
+  const [why] = [
+    ...((await findAlwaysKept(cluster, present, listing.snapshots)).get(snapshot) ?? []),
+    ...(pinned.has(snapshot) ? (['pinned'] as const) : []),
+  ];
+  if (why !== undefined) {
+    const is =
+      why === 'pinned'
+        ? 'is pinned'
+        : `is the ${why === 'newest' ? 'newest' : 'newest verified'} snapshot of its cluster`;
+    throw new KlosetStoreError('snapshot.stays', `${snapshot} ${is} and cannot be forgotten`, {
+      advice:
+        why === 'pinned'
+          ? 'Unpin it first with `etcd-kloset pin --undo`.'
+          : 'Make another verified backup first.',
+      context: { snapshot },
+    });
+  }
+}
+
+/**
+ * Undoes `forget` for a snapshot. If a prune is running, this waits until the snapshot is certain to survive
+ * it.
+ *
+ * @throws `snapshot.not-found` if it has been deleted; StorageError
+ */
+export async function unforget(
+  cluster: Cluster,
+  snapshot: string,
+  options?: PruneWaitOptions,
+): Promise<void> {
+  await deleteMarker(cluster, 'forgotten', snapshot);
+  await confirmSnapshotKept(cluster, snapshot, options);
+}
+
+/**
+ * Pins a snapshot, so that retention keeps it. An existing pin is replaced.
+ *
+ * @param until when the pin expires. Default: never
+ * @throws `key.needs-keeper`; `snapshot.not-found` if a prune has just deleted it; StorageError
+ */
+export async function pinSnapshot(
+  cluster: Cluster,
+  snapshot: string,
+  { until, ...options }: { readonly until?: Date | undefined } & PruneWaitOptions = {},
+  now = new Date(),
+): Promise<void> {
+  const fields = until === undefined ? {} : { until: until.toISOString() };
+  await replaceMarker(cluster, 'pinned', snapshot, fields, now);
+  await confirmSnapshotKept(cluster, snapshot, options);
+}
+
+/** @throws StorageError */
+export function unpinSnapshot(cluster: Cluster, snapshot: string): Promise<void> {
+  return deleteMarker(cluster, 'pinned', snapshot);
+}

@@ -1,0 +1,140 @@
+/* Reads the snapshots of a cluster together with the markers that retention and prune must respect. */
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { isObjectError } from '../errors.ts';
+import { isBackdatedId } from '../format/object-names.ts';
+import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
+import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
+import { chooseLatestSnapshot } from '../snapshots/latest.ts';
+import { isPinned, type Marker, readMarkers } from '../markers/markers.ts';
+import { readIncompleteIds } from '../snapshots/snapshots.ts';
+import { type ReadSummary } from '../snapshots/summary-cache.ts';
+import { type KeepReason, rankCompleteSnapshot } from './choose-snapshots-to-keep.ts';
+import { type SummarizedCandidate, estimateBackupInterval } from './anomalies.ts';
+
+const READ_CONCURRENCY = 16;
+
+/** The part of a cluster's history that has been accepted as genuine. */
+export interface AcceptedHistory {
+  /** The id of the last accepted snapshot. */
+  readonly upTo: string;
+  /** When that snapshot arrived, by the store's clock. */
+  readonly arrived: Date;
+  /** The expected backup interval from now on, in milliseconds, if it is known. */
+  readonly every: number | undefined;
+}
+
+/** A cluster's snapshots, classified by their markers. */
+export interface History {
+  /** The snapshots that are not forgotten, sorted by the time that they were taken. */
+  readonly present: readonly SummarizedCandidate[];
+  readonly forgotten: readonly SummarizedCandidate[];
+  /** Ids of all forgotten snapshots, including unreadable ones. */
+  readonly forgottenIds: ReadonlySet<string>;
+  /**
+   * Snapshots written with retired keys. They are not in `present`, so they cannot displace other snapshots.
+   */
+  readonly late: readonly SummarizedCandidate[];
+  /** Ids of records that cannot be read. */
+  readonly unreadable: readonly string[];
+  readonly pinned: ReadonlySet<string>;
+  readonly incomplete: ReadonlySet<string>;
+  /** The most recent `accepted` marker. */
+  readonly last: Omit<AcceptedHistory, 'upTo'> | undefined;
+  /** The observed backup interval in milliseconds; see {@link estimateBackupInterval}. */
+  readonly usual: number | undefined;
+}
+
+export function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): number {
+  return +a.time - +b.time || (a.id < b.id ? -1 : 1);
+}
+
+/**
+ * @param read returns the summary of a snapshot and the key epoch of its record
+ * @param onRefused called for each invalid `forgotten` marker, with the reason
+ */
+export async function readSnapshotHistory(
+  cluster: Cluster,
+  { snapshots, arrivals, markers }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
+  read: ReadSummary,
+  onRefused?: (name: string, error: Error) => void,
+): Promise<History> {
+  const [forgotten, pinned, accepted] = (await Promise.all(
+    (['forgotten', 'pinned', 'accepted'] as const).map((kind) =>
+      readMarkers(cluster, kind, markers[kind], kind === 'forgotten' ? onRefused : undefined),
+    ),
+  )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
+  const incomplete = await readIncompleteIds(cluster, markers);
+  const unreadable: string[] = [];
+  const lateIds = new Set<string>();
+  const readOne = async (id: string): Promise<SummarizedCandidate[]> => {
+    try {
+      const { summary, epoch } = await read(id);
+      if (detectLateArrival(cluster.ring, epoch, id, arrivals.get(id)) === 'after') lateIds.add(id);
+      const worth = incomplete.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
+      return [{ id, time: new Date(summary.time), arrived: arrivals.get(id)!, worth, summary }];
+    } catch (error) {
+      if (!isObjectError(error)) throw error;
+      unreadable.push(id);
+      return [];
+    }
+  };
+  const dated = (await mapConcurrently(snapshots, READ_CONCURRENCY, readOne)).flat().sort(compareByTime);
+  const notForgotten = dated.filter(({ id }) => !forgotten.has(id));
+  const present = notForgotten.filter(({ id }) => !lateIds.has(id));
+  return {
+    present,
+    late: notForgotten.filter(({ id }) => lateIds.has(id)),
+    forgotten: dated.filter(({ id }) => forgotten.has(id)),
+    forgottenIds: new Set(forgotten.keys()),
+    unreadable,
+    pinned: new Set([...pinned].filter(([, marker]) => isPinned(marker)).map(([id]) => id)),
+    incomplete,
+    last: findLastAcceptedHistory([...accepted.values()]),
+    usual: estimateBackupInterval(present),
+  };
+}
+
+/**
+ * Returns the snapshots that can never be forgotten: the newest, which the next backup builds on, and the
+ * newest verified one.
+ *
+ * @param present oldest first
+ * @param all the ids of all records, including unreadable ones
+ */
+export async function findAlwaysKept(
+  { store }: Pick<Cluster, 'store'>,
+  present: readonly SummarizedCandidate[],
+  all: readonly string[],
+): Promise<Map<string, KeepReason[]>> {
+  const byId = new Map(present.map((each) => [each.id, each.summary]));
+  const ids = [...byId.keys()].sort();
+  const latest = await chooseLatestSnapshot({
+    ids,
+    read: (id) => Promise.resolve(byId.get(id)),
+    now: () => store.storage.now().catch(() => new Date()),
+  });
+  const always = new Map<string, KeepReason[]>();
+  const add = (id: string | undefined, reason: KeepReason): void => {
+    if (id !== undefined) always.set(id, [...new Set([...(always.get(id) ?? []), reason])]);
+  };
+  // Older versions use the last id as the parent of the next backup.
+  add(
+    all.findLast((id) => !isBackdatedId(id)),
+    'newest',
+  );
+  add(
+    ids.findLast((id) => !isBackdatedId(id)),
+    'newest',
+  );
+  add(latest?.id, 'newest');
+  add(present.findLast(({ worth }) => worth === 2)?.id, 'newest-proven');
+  return always;
+}
+
+function findLastAcceptedHistory(markers: readonly Marker[]): Omit<AcceptedHistory, 'upTo'> | undefined {
+  const parsed = markers.flatMap(({ arrived, every }) => {
+    const at = new Date(String(arrived));
+    return Number.isNaN(+at) ? [] : [{ arrived: at, every: typeof every === 'number' ? every : undefined }];
+  });
+  return parsed.sort((a, b) => +a.arrived - +b.arrived).at(-1);
+}
