@@ -24,6 +24,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { withHeldMetadata } from './hold-metadata.ts';
 import { withSegmentChunks } from './serve-chunks-from-segments.ts';
 
 /** A state that was built by replaying the change log on a snapshot. */
@@ -36,7 +37,7 @@ export interface ReplayedState {
 interface ReplayOptions {
   /** The segments of the snapshot's timeline. Default: they are read from the store. */
   readonly segments?: readonly SegmentOutline[] | undefined;
-  /** How many bytes of decoded rows may stay in memory for later readers. Default: none. */
+  /** How many bytes of decoded rows may stay in memory for later readers. As many again stay there encrypted. Default: none. */
   readonly maxHeldBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -54,7 +55,8 @@ export async function replayChangeLog(
   revision: number,
   { segments, maxHeldBytes = 0, signal }: ReplayOptions = {},
 ): Promise<ReplayedState> {
-  const { cluster, summary, map } = snapshot;
+  const { summary, map } = snapshot;
+  const cluster = maxHeldBytes > 0 && snapshot.whole === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
   const candidates = segments ?? (await readSegmentsAfter(cluster, summary, signal));
   const last = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
   const unusable = new Set<string>();
@@ -65,10 +67,10 @@ export async function replayChangeLog(
     const from = { revision: Math.max(1, summary.revision), crc: last?.crc };
     const found = new ReplayedChunks(cluster, from, revision, maxHeldBytes);
     const known = unusable.size;
-    for await (const { head, rows } of decryptSegments(cluster, plan.segments, signal)) {
+    for await (const { head, rows, chunk } of decryptSegments(cluster, plan.segments, snapshot.held, signal)) {
       if (rows === undefined) corrupt.push(head);
       const isUnbroken = unusable.size === known;
-      if (rows === undefined || (isUnbroken && !found.add(head, rows))) unusable.add(head.id);
+      if (rows === undefined || (isUnbroken && !found.add(head, rows, chunk))) unusable.add(head.id);
     }
     if (unusable.size > known) continue;
     found.buildTable();
@@ -99,12 +101,15 @@ interface DecryptedSegment {
   readonly head: SegmentOutline;
   /** Undefined if the segment is corrupt. */
   readonly rows: DecodedRows | undefined;
+  /** The encrypted rows, if they were read from the store. */
+  readonly chunk?: Uint8Array | undefined;
 }
 
 /** Decrypts the rows of segments in order, while Node's thread pool decompresses the next ones. */
 async function* decryptSegments(
   cluster: Cluster,
   path: readonly SegmentOutline[],
+  held: OpenedSnapshot['held'],
   signal: AbortSignal | undefined,
 ): AsyncGenerator<DecryptedSegment> {
   const { ring, id } = cluster;
@@ -116,10 +121,13 @@ async function* decryptSegments(
     const place = { store: ring.store, cluster: id };
     const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), place, chunkName(id, head.digest));
     const { index, values } = await opened.sections();
-    return { head, rows: decodeRowsPayload(index, values) };
+    return { head, rows: decodeRowsPayload(index, values), chunk };
   };
+  // A replay that continues an earlier one starts in the last segment of that one.
+  const first = path[0] && held?.get(path[0].digest);
+  if (first !== undefined) yield { head: path[0]!, rows: first };
   const opening: Promise<DecryptedSegment>[] = [];
-  for await (const { head, chunk } of readRowsOfSegments(cluster, path, signal)) {
+  for await (const { head, chunk } of readRowsOfSegments(cluster, path.slice(first === undefined ? 0 : 1), signal)) {
     const next = decryptSegment(head, chunk);
     // The promise is awaited later. This only prevents an unhandled rejection until then.
     next.catch(() => undefined);
@@ -142,8 +150,8 @@ interface Reached {
 class ReplayedChunks {
   readonly #cluster: Cluster;
   readonly #until: number;
-  /** Encrypted tables, by object name. */
-  readonly #tables = new Map<string, Uint8Array>();
+  /** The encrypted tables and chunks that stay in memory, by object name. */
+  readonly #objects = new Map<string, Uint8Array>();
   /** The segment that contains each chunk, by the chunk's object name. */
   readonly #segments = new Map<string, SegmentOutline>();
   readonly #untabled: { readonly section: TableSection; readonly chunk: RowChunk }[] = [];
@@ -152,6 +160,7 @@ class ReplayedChunks {
   readonly held = new Map<string, DecodedRows>();
   /** How many more bytes of decoded rows may stay in memory. */
   #bytesLeft: number;
+  #encryptedBytesLeft: number;
   /** The last revision that the added segments cover. */
   #reached: Reached;
   /** The revision of the last row. */
@@ -162,7 +171,7 @@ class ReplayedChunks {
     this.#cluster = cluster;
     this.#reached = from;
     this.#until = until;
-    this.#bytesLeft = maxHeldBytes;
+    this.#bytesLeft = this.#encryptedBytesLeft = maxHeldBytes;
   }
 
   /**
@@ -171,7 +180,7 @@ class ReplayedChunks {
    * @returns false if the segment has a different row at the revision where it joins, which means that the
    * cluster was rolled back
    */
-  add(segment: SegmentOutline, rows: DecodedRows): boolean {
+  add(segment: SegmentOutline, rows: DecodedRows, encrypted: Uint8Array | undefined): boolean {
     const { digest, to } = segment;
     const reached = this.#reached;
     // Row hashes are left out, because only backups need them.
@@ -196,9 +205,11 @@ class ReplayedChunks {
     this.rows += use!.rows;
     this.#untabled.push({ section, chunk: withLiveMap(use!) });
     if (this.#untabled.length === SEGMENTS_PER_TABLE) this.buildTable();
-    this.#segments.set(chunkName(this.#cluster.id, digest), segment);
+    const name = chunkName(this.#cluster.id, digest);
+    this.#segments.set(name, segment);
     this.#bytesLeft -= section.plainBytes;
     if (this.#bytesLeft >= 0) this.held.set(digest, rows);
+    else if (encrypted !== undefined && (this.#encryptedBytesLeft -= encrypted.length) >= 0) this.#objects.set(name, encrypted);
     return true;
   }
 
@@ -211,13 +222,13 @@ class ReplayedChunks {
       withoutTable.map(({ section }) => section),
     );
     this.tables.push({ digest, size });
-    this.#tables.set(tableName(this.#cluster.id, digest), Buffer.concat(parts));
+    this.#objects.set(tableName(this.#cluster.id, digest), Buffer.concat(parts));
     for (const { chunk } of withoutTable) this.chunks.push({ ...chunk, table: digest });
   }
 
   /** Returns the cluster's storage, extended by these chunks and tables. */
   storage(): Storage {
-    return withSegmentChunks(this.#cluster, this.#segments, this.#tables);
+    return withSegmentChunks(this.#cluster, this.#segments, this.#objects);
   }
 }
 

@@ -6,12 +6,12 @@ import { type Storage, wrapStorage } from '@etcd-kloset/storage';
  * then needs no special case for them.
  *
  * @param segments by the object name of their chunk
- * @param tables further objects to serve, by name
+ * @param inMemory objects that are served without a request, by name
  */
 export function withSegmentChunks(
   of: Cluster,
   segments: ReadonlyMap<string, SegmentOutline>,
-  tables: ReadonlyMap<string, Uint8Array> = new Map(),
+  inMemory: ReadonlyMap<string, Uint8Array> = new Map(),
 ): Storage {
   const { storage } = of.store;
   const { url, capabilities, versions } = storage;
@@ -31,7 +31,7 @@ export function withSegmentChunks(
       async get(name, range, options) {
         const segment = segments.get(name);
         const found =
-          segment === undefined ? tables.get(name) : await readSegmentRows(cluster, segment, options?.signal);
+          inMemory.get(name) ?? (segment && (await readSegmentRows(cluster, segment, options?.signal)));
         if (found === undefined) return storage.get(name, range, options);
         const { offset, length } = range ?? { offset: 0, length: found.length };
         return Buffer.from(found.subarray(offset, offset + length));

@@ -6,12 +6,8 @@
  */
 import { tmpdir } from 'node:os';
 import {
-  decodeRowsPayload,
-  iterateLiveRows,
   planReplay,
-  readKeySection,
   type RecordedHash,
-  rowMismatchError,
   type SegmentOutline,
   type SnapshotSummary,
   createTableLoader,
@@ -33,28 +29,32 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import {
-  createEventLoopYielder,
+  forEachKeyRow,
+  type KeyRowVisitor,
   runWithYields,
   type OpenedSnapshot,
   SnapshotOperationError,
-  RowChunks,
   type Verification,
 } from '@etcd-kloset/snapshot-io';
 import { replayChangeLog } from './replay.ts';
 
 const NO_KEY = new Uint8Array(0);
+/** The changes up to the hash after a restore point stay in memory up to this size. They usually span five minutes. */
+const MAX_HELD_BYTES = 8 * 1024 * 1024;
 
 /**
  * Verifies a replayed state with the two hashes around it.
  *
  * @param state as `replayChangeLog` returned it
  * @param segments of its timeline
+ * @param visit receives each row of the state, in the pass that reads the keys for the hashes
  * @throws KlosetStoreError; the signal's reason
  */
 export async function verifyReplayAgainstRecordedHashes(
   state: OpenedSnapshot,
   segments: readonly SegmentOutline[],
   signal?: AbortSignal,
+  visit?: KeyRowVisitor,
 ): Promise<Verification> {
   const base = (state.whole ?? state).summary;
   const { revision } = state.summary;
@@ -69,7 +69,13 @@ export async function verifyReplayAgainstRecordedHashes(
   const surroundingHashes = hashes.filter(
     (each) => each.revision === before || (extended !== undefined && each.revision === after),
   );
-  const result = await compareHashes(extended ?? state, base, surroundingHashes, signal);
+  // A replay appends its chunks to those of its base.
+  const ownChunks = state.map.rowChunks.length;
+  const visitOwnRows: KeyRowVisitor | undefined =
+    visit && ((rows, row, chunk, columns, entry) => {
+      if (chunk < ownChunks) visit(rows, row, chunk, columns, entry);
+    });
+  const result = await compareHashes(extended ?? state, base, surroundingHashes, signal, visitOwnRows);
   if (result.status === 'mismatch') return result;
   const verifiedUpTo = extended === undefined ? known : revision;
   return { status: verifiedUpTo === revision ? 'verified' : 'unverified', verifiedUpTo };
@@ -133,7 +139,7 @@ async function replayIfPossible(
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot | undefined> {
   try {
-    return (await replayChangeLog(from, revision, { segments, signal })).state;
+    return (await replayChangeLog(from, revision, { segments, maxHeldBytes: MAX_HELD_BYTES, signal })).state;
   } catch (error) {
     if (error instanceof SnapshotOperationError && error.code === 'moment.ahead') return undefined;
     throw error;
@@ -146,12 +152,18 @@ async function compareHashes(
   base: SnapshotSummary,
   hashes: readonly RecordedHash[],
   signal: AbortSignal | undefined,
+  visit?: KeyRowVisitor,
 ): Promise<Verification> {
   let verifiedUpTo = base.proof === 'proven' ? base.revision : undefined;
-  if (hashes.length === 0) return { status: 'unverified', verifiedUpTo };
+  const readKeys = (take: KeyRowVisitor): Promise<void> =>
+    forEachKeyRow(state, createTableLoader(state.cluster, state.map.tables), take, signal);
+  if (hashes.length === 0) {
+    if (visit !== undefined) await readKeys(visit);
+    return { status: 'unverified', verifiedUpTo };
+  }
   const log = new RowLog({ openSpill: () => openPrivateFile(tmpdir()) });
   try {
-    await readRowChecksumsAndKeys(state, log, signal);
+    await readKeys(createRowLogger(log, visit));
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
     for (const [revision, answers] of Map.groupBy(hashes, (each) => each.revision)) {
@@ -178,40 +190,21 @@ async function compareHashes(
   }
 }
 
-/** Reads what HashKV needs: each row's checksum from the tables, and its key from the chunk's index. No value is decrypted. */
-async function readRowChecksumsAndKeys(
-  { cluster, map: { rowChunks, tables }, held }: OpenedSnapshot,
-  log: RowLog,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const byDigest = new Map(rowChunks.map((chunk) => [chunk.digest, chunk]));
-  const chunks = new RowChunks(
-    rowChunks,
-    (digest) => readKeySection(cluster, byDigest.get(digest)!, signal),
-    (index) => decodeRowsPayload(index, undefined),
-    undefined,
-    held,
-  );
+/** Collects what HashKV needs: each row's checksum from the tables, and its key from the chunk's index. */
+function createRowLogger(log: RowLog, visit: KeyRowVisitor | undefined): KeyRowVisitor {
   const hasher = createKeyHasher();
-  const yieldIfDue = createEventLoopYielder(signal);
-  for await (const block of iterateLiveRows(rowChunks, createTableLoader(cluster, tables))) {
-    await yieldIfDue();
-    for (let i = 0; i < block.count; i++) {
-      const [chunk, row] = [block.chunk[i]!, block.index[i]!];
-      const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-      if (row >= rows.count) throw rowMismatchError(rowChunks[chunk]!.digest, row);
-      const key = rows.userKey(row) ?? NO_KEY;
-      hasher.hash(key, 0, key.length);
-      const { batch, index } = log.append();
-      const at = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = block.main[i]!;
-      batch.u32[at + SUB] = block.sub[i]!;
-      batch.u32[at + LENGTH] = block.length[i]!;
-      batch.u32[at + CRC] = block.crc[i]!;
-      batch.u32[at + FLAGS] = block.tombstone[i]!;
-      batch.u32[at + KEY_LOW] = hasher.low;
-      batch.u32[at + KEY_HIGH] = hasher.high;
-      chunks.markRowConsumed(chunk);
-    }
-  }
+  return (rows, row, chunk, columns, entry) => {
+    const key = rows.userKey(row) ?? NO_KEY;
+    hasher.hash(key, 0, key.length);
+    const { batch, index } = log.append();
+    const at = index * ROW_U32;
+    batch.f64[index * ROW_F64 + MAIN] = columns.main[entry]!;
+    batch.u32[at + SUB] = columns.sub[entry]!;
+    batch.u32[at + LENGTH] = columns.length[entry]!;
+    batch.u32[at + CRC] = columns.crc[entry]!;
+    batch.u32[at + FLAGS] = columns.tombstone[entry]!;
+    batch.u32[at + KEY_LOW] = hasher.low;
+    batch.u32[at + KEY_HIGH] = hasher.high;
+    visit?.(rows, row, chunk, columns, entry);
+  };
 }

@@ -15,27 +15,28 @@ const POLYNOMIAL = 0x82f63b78;
  * Tables are built on first use. Few are needed, because row lengths repeat.
  */
 export function combineCrc32c(crcA: number, crcB: number, lengthB: number): number {
-  let crc = crcA;
+  // Signed integers stay in registers, and unsigned ones above 2^31 do not.
+  let crc = crcA | 0;
   let rest = lengthB;
   for (let place = 0; rest > 0; place++) {
-    const digit = rest % 256;
+    const digit = rest & 0xff;
     if (digit !== 0) crc = applyShiftTable(shiftTable(place, digit), crc);
-    rest = Math.floor(rest / 256);
+    rest = rest < 2 ** 31 ? rest >> 8 : Math.floor(rest / 256);
   }
   return (crc ^ crcB) >>> 0;
 }
 
 /** The cache of lookup tables, by byte position and byte value. A length has at most seven bytes. */
-const tables = new Array<Uint32Array | undefined>(7 * 256).fill(undefined);
+const tables = new Array<Int32Array | undefined>(7 * 256).fill(undefined);
 
 /** The table that multiplies by x^(8 · digit · 256^place). */
-function shiftTable(place: number, digit: number): Uint32Array {
+function shiftTable(place: number, digit: number): Int32Array {
   return (tables[place * 256 + digit] ??= buildMultiplicationTable(
     powerOfX(8n * BigInt(digit) * 256n ** BigInt(place)),
   ));
 }
 
-function applyShiftTable(table: Uint32Array, crc: number): number {
+function applyShiftTable(table: Int32Array, crc: number): number {
   return (
     table[crc & 0xff]! ^
     table[256 + ((crc >>> 8) & 0xff)]! ^
@@ -44,10 +45,11 @@ function applyShiftTable(table: Uint32Array, crc: number): number {
   );
 }
 
-function buildMultiplicationTable(factor: number): Uint32Array {
-  const table = new Uint32Array(1024);
-  const ofBit = new Uint32Array(32);
-  for (let bit = 0; bit < 32; bit++) ofBit[bit] = multiplyModPolynomial(factor, 2 ** bit);
+function buildMultiplicationTable(factor: number): Int32Array {
+  const table = new Int32Array(1024);
+  const ofBit = new Int32Array(32);
+  // Bit 31 is x^0, and each lower bit is the previous power times x.
+  for (let bit = 31, product = factor | 0; bit >= 0; bit--, product = multiplyByX(product)) ofBit[bit] = product;
   for (let byte = 0; byte < 4; byte++) {
     for (let value = 1; value < 256; value++) {
       const low = value & -value;
@@ -74,7 +76,11 @@ function multiplyModPolynomial(a: number, b: number): number {
   let factor = b;
   for (let mask = 0x8000_0000; mask !== 0; mask >>>= 1) {
     if (a & mask) product ^= factor;
-    factor = factor & 1 ? (factor >>> 1) ^ POLYNOMIAL : factor >>> 1;
+    factor = multiplyByX(factor);
   }
   return product >>> 0;
+}
+
+function multiplyByX(value: number): number {
+  return value & 1 ? (value >>> 1) ^ POLYNOMIAL : value >>> 1;
 }

@@ -9,7 +9,6 @@ import {
   type AuthenticationPlan,
   type AuthenticationRequest,
   describeVerification,
-  determineVerificationStatus,
   encryptionNotes,
   type GuessedLease,
   leaseWarning,
@@ -69,18 +68,17 @@ export async function planRestore(
     throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
   });
   const bump = await planRevisionBump(state, choices, signal);
-  const verification = await determineVerificationStatus(state);
+  const { snapshot, guessedLeases, verification } = await prepareRowsAndLeases(state, signal);
   // `restoreWarnings` covers the verification of a snapshot that is restored without the change log.
   const isReplayed = state.verify !== undefined;
   if (isDownload && isReplayed) requireNoMismatch(verification, summary.revision);
   const baseState = await readAlarmsAndAuthState(state);
-  const { snapshot, guessedLeases } = await prepareRowsAndLeases({ ...state, verify: undefined }, signal);
   // Only the keys of a tenant are written into a running etcd.
   const alarms = hasOwnUsers && prefix !== undefined ? [] : baseState.alarms;
   return {
     ...point,
     ...bump,
-    snapshot,
+    snapshot: { ...snapshot, verify: undefined },
     verification,
     baseState,
     authentication: choices.authentication && (await planAuthentication(point.base, choices.authentication)),

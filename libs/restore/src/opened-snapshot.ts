@@ -257,7 +257,7 @@ async function replayForRestore(
     ...state,
     summary: { ...state.summary, compactRevision },
     leaseTtls: collectLeaseTtls(segments, revision),
-    verify: () => verifyReplayAgainstRecordedHashes(state, segments, signal),
+    verify: (visit) => verifyReplayAgainstRecordedHashes(state, segments, signal, visit),
   };
 }
 

@@ -8,8 +8,9 @@ import {
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
-import { abortableCluster, forEachKeyRow, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { abortableCluster, forEachKeyRow, type KeyRowVisitor, type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 import { readSmallBuckets } from './data-dir/read-members-and-alarms.ts';
+import { determineVerificationStatus } from './restore-notices.ts';
 import { type GuessedLease, isLeaseBucket, KeyLeases, type LeaseRows } from './lease-rows.ts';
 
 /** The rows and leases of a file whose state differs from the snapshot as it was backed up. */
@@ -22,24 +23,37 @@ interface DerivedState {
 /** The results of {@link prepareRowsAndLeases}, by the map of the snapshot that it returned. */
 const preparedStates = new WeakMap<OpenedSnapshot['map'], DerivedState>();
 
+interface PreparedSnapshot {
+  readonly snapshot: OpenedSnapshot;
+  readonly guessedLeases: readonly GuessedLease[];
+  readonly verification: Verification;
+}
+
 /**
- * Finds the leases whose TTL a restore has to guess. That reads every key, so writing the returned snapshot reuses the result.
+ * Verifies a state, and finds the leases whose TTL a restore has to guess. Both need every key, so they share one pass, and writing the
+ * returned snapshot reuses the result.
  *
  * @throws KlosetStoreError; the signal's reason
  */
 export async function prepareRowsAndLeases(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
-): Promise<{ readonly snapshot: OpenedSnapshot; readonly guessedLeases: readonly GuessedLease[] }> {
+): Promise<PreparedSnapshot> {
+  const { whole, below, verify } = snapshot;
   // Only a state other than the snapshot's own can refer to leases that the snapshot lacks.
-  if (snapshot.whole === undefined) return { snapshot, guessedLeases: [] };
+  if (whole === undefined)
+    return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortable = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
   const ownLeases = (await readSmallBuckets(abortable)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
-  const loadTable = createTableLoader(abortable.cluster, snapshot.map.tables);
-  const state = await selectRowsAndLeasesToRestore(abortable, ownLeases, loadTable);
+  const { visit, finish } = createRowSelector(snapshot, ownLeases);
+  // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
+  const sharesPass = verify !== undefined && below === undefined;
+  const verification = await (sharesPass ? verify(visit) : determineVerificationStatus(snapshot));
+  if (!sharesPass) await forEachKeyRow(abortable, createTableLoader(abortable.cluster, snapshot.map.tables), visit);
+  const state = finish();
   const map = { ...snapshot.map };
   preparedStates.set(map, state);
-  return { snapshot: { ...snapshot, map }, guessedLeases: state.leases.guessed };
+  return { snapshot: { ...snapshot, map }, guessedLeases: state.leases.guessed, verification };
 }
 
 /** Whether {@link prepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
@@ -70,9 +84,19 @@ export async function selectRowsAndLeasesToRestore(
   ownLeases: readonly PlainBucketRow[],
   loadTable: LoadTable,
 ): Promise<DerivedState> {
-  const { map, below, whole } = snapshot;
-  const preparedState = preparedStates.get(map);
+  const preparedState = preparedStates.get(snapshot.map);
   if (preparedState !== undefined) return preparedState;
+  const { visit, finish } = createRowSelector(snapshot, ownLeases);
+  await forEachKeyRow(snapshot, loadTable, visit);
+  return finish();
+}
+
+/** `finish` must be called after `visit` has received every row, in revision order. */
+function createRowSelector(
+  snapshot: OpenedSnapshot,
+  ownLeases: readonly PlainBucketRow[],
+): { readonly visit: KeyRowVisitor; readonly finish: () => DerivedState } {
+  const { map, below, whole } = snapshot;
   const upTo = findLaterCompactRevision(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
@@ -81,14 +105,15 @@ export async function selectRowsAndLeasesToRestore(
   let rowsBefore = 0;
   const firsts = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
   let nameless = 0;
-  await forEachKeyRow(snapshot, loadTable, (rows, row, chunk) => {
+  const visit: KeyRowVisitor = (rows, row, chunk) => {
     const key = rows.userKey(row);
     leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
     // An empty row without a key comes from a revision bump, and does not count.
     if (key === undefined && rows.valueSize(row) > 0) nameless++;
     if (key === undefined || rows.main(row) > upTo) markLive(rowTrackers[chunk]!, row, 0);
     else compacted.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), firsts[chunk]! + row);
-  });
+  };
+  const finish = (): DerivedState => {
   let chunk = 0;
   for (const place of compacted.aliveGroups().sort()) {
     while (place >= (firsts[chunk + 1] ?? Infinity)) chunk++;
@@ -99,4 +124,6 @@ export async function selectRowsAndLeasesToRestore(
     rowChunks: nameless === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
     leases: leases.buildLeaseRows(below !== undefined),
   };
+};
+return { visit, finish };
 }

@@ -39,7 +39,7 @@ export {
   mainThreadWork,
 } from './read/chunk-opener.ts';
 export { forEachKeyRow } from './read/key-rows.ts';
-export { type OpenedSnapshot, type Verification } from './read/opened-snapshot.ts';
+export { type KeyRowVisitor, type OpenedSnapshot, type Verification } from './read/opened-snapshot.ts';
 export { summarizeKubernetesData } from './scan/summarize-kubernetes-data.ts';
 export {
   isKubernetesSnapshot,

@@ -117,6 +117,7 @@ export class RowChunks<Opened, Decoded> {
   readonly #openChunk: (digest: string) => Promise<Opened>;
   readonly #decode: (chunk: Opened) => Decoded;
   readonly #release: (chunk: Opened) => void;
+  readonly #bytesOf: (chunk: RowChunk) => number;
   /** Chunk indexes, sorted by first revision. */
   readonly #order: readonly number[];
   readonly #opening = new Map<number, Promise<Opened>>();
@@ -128,6 +129,7 @@ export class RowChunks<Opened, Decoded> {
   /**
    * @param release called for each chunk that this object opened, after its last live row
    * @param decodedChunks chunks that are already decoded, by digest
+   * @param bytesOf the memory that an opened chunk takes, which limits the prefetching
    */
   constructor(
     chunks: readonly RowChunk[],
@@ -135,7 +137,9 @@ export class RowChunks<Opened, Decoded> {
     decode: (chunk: Opened) => Decoded,
     release: (chunk: Opened) => void = () => undefined,
     decodedChunks?: ReadonlyMap<string, Decoded>,
+    bytesOf = (chunk: RowChunk): number => chunk.plainBytes,
   ) {
+    this.#bytesOf = bytesOf;
     this.#chunks = chunks;
     this.#openChunk = openChunk;
     this.#decode = decode;
@@ -179,7 +183,7 @@ export class RowChunks<Opened, Decoded> {
 
   #isReadAheadFull(): boolean {
     const { size } = this.#opening;
-    const bytes = [...this.#opening.keys()].reduce((sum, chunk) => sum + this.#chunks[chunk]!.plainBytes, 0);
+    const bytes = [...this.#opening.keys()].reduce((sum, chunk) => sum + this.#bytesOf(this.#chunks[chunk]!), 0);
     return size >= READ_AHEAD.most || (size >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes);
   }
 

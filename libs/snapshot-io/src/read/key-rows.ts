@@ -1,6 +1,5 @@
 import {
   decodeRowsPayload,
-  type DecodedRows,
   iterateLiveRows,
   type LoadTable,
   readKeySection,
@@ -8,19 +7,21 @@ import {
 } from '@etcd-kloset/kloset';
 import { createEventLoopYielder } from '../abortable.ts';
 import { RowChunks } from './chunk-opener.ts';
-import { type OpenedSnapshot } from './opened-snapshot.ts';
+import { type KeyRowVisitor, type OpenedSnapshot } from './opened-snapshot.ts';
+
+/** An estimate of the memory that a row takes without its value. */
+const KEY_BYTES_PER_ROW = 128;
 
 /**
  * Visits every row of a snapshot in revision order, with its key but not its value. Only a few chunks are in
  * memory at a time.
  *
- * @param take receives the decoded chunk, the row's index in it, and the chunk's index in the map
  * @throws KlosetStoreError
  */
 export async function forEachKeyRow(
   { cluster, map: { rowChunks }, held }: Pick<OpenedSnapshot, 'cluster' | 'map' | 'held'>,
   loadTable: LoadTable,
-  take: (rows: DecodedRows, row: number, chunk: number) => void,
+  take: KeyRowVisitor,
   signal?: AbortSignal,
 ): Promise<void> {
   const byDigest = new Map(rowChunks.map((chunk) => [chunk.digest, chunk]));
@@ -30,6 +31,7 @@ export async function forEachKeyRow(
     (index) => decodeRowsPayload(index, undefined),
     undefined,
     held,
+    ({ rows }) => rows * KEY_BYTES_PER_ROW,
   );
   const yieldIfDue = createEventLoopYielder(signal);
   for await (const block of iterateLiveRows(rowChunks, loadTable)) {
@@ -39,7 +41,7 @@ export async function forEachKeyRow(
       const row = block.index[i]!;
       const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
       if (row >= rows.count) throw rowMismatchError(rowChunks[chunk]!.digest, row);
-      take(rows, row, chunk);
+      take(rows, row, chunk, block, i);
       chunks.markRowConsumed(chunk);
     }
   }

@@ -3,6 +3,7 @@ import {
   type DecodedRows,
   type Loss,
   type PlainBucketRow,
+  type RowColumns,
   type SnapshotMap,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -31,9 +32,21 @@ export interface OpenedSnapshot {
   readonly authRows?: ReadonlyMap<string, readonly PlainBucketRow[]> | undefined;
   /** The granted TTLs in seconds, by lease id, that the change log has recorded. */
   readonly leaseTtls?: ReadonlyMap<bigint, number> | undefined;
-  /** Compares a replayed state with etcd's own hashes. It reads the snapshot's chunks, so they must not be in cold storage. */
-  readonly verify?: (() => Promise<Verification>) | undefined;
+  /**
+   * Compares a replayed state with etcd's own hashes. It reads the snapshot's chunks, so they must not be in cold storage. A caller that
+   * needs the keys too can share that pass: `visit` receives every row that the state had before `narrowToPrefix`.
+   */
+  readonly verify?: ((visit?: KeyRowVisitor) => Promise<Verification>) | undefined;
 }
+
+/**
+ * Receives a row with its key but not its value.
+ *
+ * @param row the row's index in `rows`, the decoded chunk
+ * @param chunk the chunk's index in the map
+ * @param entry the row's index in `columns`, which come from the tables
+ */
+export type KeyRowVisitor = (rows: DecodedRows, row: number, chunk: number, columns: RowColumns, entry: number) => void;
 
 /** How far a restore point is confirmed by hashes that etcd computed. */
 export interface Verification {

@@ -1,0 +1,35 @@
+import { chunkName, type Cluster, tableName } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+
+const MAX_HELD_BYTES = 32 * 1024 * 1024;
+
+/**
+ * Returns the snapshot's cluster with a cache that keeps the snapshot's tables and bucket chunks in memory. The replay, its verification
+ * and the layout of the file all read them.
+ */
+export function withHeldMetadata({ cluster, map }: OpenedSnapshot): Cluster {
+  const { cache: diskCache } = cluster.store;
+  const names = new Set([
+    ...map.tables.map(({ digest }) => tableName(cluster.id, digest)),
+    ...map.bucketChunks.map(({ digest }) => chunkName(cluster.id, digest)),
+  ]);
+  const objects = new Map<string, Buffer>();
+  let bytesLeft = MAX_HELD_BYTES;
+  const cache: typeof diskCache = {
+    // A reader may release the buffer, so each gets a copy.
+    get: async (name, maxBytes) =>
+      objects.has(name) ? Buffer.from(objects.get(name)!) : diskCache?.get(name, maxBytes),
+    async put(name, parts) {
+      if (names.delete(name)) {
+        const bytes = Buffer.concat([parts].flat());
+        if ((bytesLeft -= bytes.length) >= 0) objects.set(name, bytes);
+      }
+      await diskCache?.put(name, parts);
+    },
+    async forget(name) {
+      objects.delete(name);
+      await diskCache?.forget(name);
+    },
+  };
+  return { ...cluster, store: { ...cluster.store, cache } };
+}
