@@ -56,7 +56,8 @@ export async function replayChangeLog(
   { segments, maxHeldBytes = 0, signal }: ReplayOptions = {},
 ): Promise<ReplayedState> {
   const { summary, map } = snapshot;
-  const cluster = maxHeldBytes > 0 && snapshot.whole === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
+  const cluster =
+    maxHeldBytes > 0 && snapshot.whole === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
   const candidates = segments ?? (await readSegmentsAfter(cluster, summary, signal));
   const last = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
   const unusable = new Set<string>();
@@ -67,7 +68,12 @@ export async function replayChangeLog(
     const from = { revision: Math.max(1, summary.revision), crc: last?.crc };
     const found = new ReplayedChunks(cluster, from, revision, maxHeldBytes);
     const known = unusable.size;
-    for await (const { head, rows, chunk } of decryptSegments(cluster, plan.segments, snapshot.held, signal)) {
+    for await (const { head, rows, chunk } of decryptSegments(
+      cluster,
+      plan.segments,
+      snapshot.held,
+      signal,
+    )) {
       if (rows === undefined) corrupt.push(head);
       const isUnbroken = unusable.size === known;
       if (rows === undefined || (isUnbroken && !found.add(head, rows, chunk))) unusable.add(head.id);
@@ -127,7 +133,11 @@ async function* decryptSegments(
   const first = path[0] && held?.get(path[0].digest);
   if (first !== undefined) yield { head: path[0]!, rows: first };
   const opening: Promise<DecryptedSegment>[] = [];
-  for await (const { head, chunk } of readRowsOfSegments(cluster, path.slice(first === undefined ? 0 : 1), signal)) {
+  for await (const { head, chunk } of readRowsOfSegments(
+    cluster,
+    path.slice(first === undefined ? 0 : 1),
+    signal,
+  )) {
     const next = decryptSegment(head, chunk);
     // The promise is awaited later. This only prevents an unhandled rejection until then.
     next.catch(() => undefined);
@@ -209,7 +219,8 @@ class ReplayedChunks {
     this.#segments.set(name, segment);
     this.#bytesLeft -= section.plainBytes;
     if (this.#bytesLeft >= 0) this.held.set(digest, rows);
-    else if (encrypted !== undefined && (this.#encryptedBytesLeft -= encrypted.length) >= 0) this.#objects.set(name, encrypted);
+    else if (encrypted !== undefined && (this.#encryptedBytesLeft -= encrypted.length) >= 0)
+      this.#objects.set(name, encrypted);
     return true;
   }
 

@@ -72,7 +72,8 @@ export async function verifyReplayAgainstRecordedHashes(
   // A replay appends its chunks to those of its base.
   const ownChunks = state.map.rowChunks.length;
   const visitOwnRows: KeyRowVisitor | undefined =
-    visit && ((rows, row, chunk, columns, entry) => {
+    visit &&
+    ((rows, row, chunk, columns, entry) => {
       if (chunk < ownChunks) visit(rows, row, chunk, columns, entry);
     });
   const result = await compareHashes(extended ?? state, base, surroundingHashes, signal, visitOwnRows);

@@ -49,7 +49,8 @@ function buildMultiplicationTable(factor: number): Int32Array {
   const table = new Int32Array(1024);
   const ofBit = new Int32Array(32);
   // Bit 31 is x^0, and each lower bit is the previous power times x.
-  for (let bit = 31, product = factor | 0; bit >= 0; bit--, product = multiplyByX(product)) ofBit[bit] = product;
+  for (let bit = 31, product = factor | 0; bit >= 0; bit--, product = multiplyByX(product))
+    ofBit[bit] = product;
   for (let byte = 0; byte < 4; byte++) {
     for (let value = 1; value < 256; value++) {
       const low = value & -value;

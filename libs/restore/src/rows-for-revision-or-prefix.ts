@@ -8,7 +8,13 @@ import {
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
-import { abortableCluster, forEachKeyRow, type KeyRowVisitor, type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
+import {
+  abortableCluster,
+  forEachKeyRow,
+  type KeyRowVisitor,
+  type OpenedSnapshot,
+  type Verification,
+} from '@etcd-kloset/snapshot-io';
 import { readSmallBuckets } from './data-dir/read-members-and-alarms.ts';
 import { determineVerificationStatus } from './restore-notices.ts';
 import { type GuessedLease, isLeaseBucket, KeyLeases, type LeaseRows } from './lease-rows.ts';
@@ -49,7 +55,8 @@ export async function prepareRowsAndLeases(
   // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
   const sharesPass = verify !== undefined && below === undefined;
   const verification = await (sharesPass ? verify(visit) : determineVerificationStatus(snapshot));
-  if (!sharesPass) await forEachKeyRow(abortable, createTableLoader(abortable.cluster, snapshot.map.tables), visit);
+  if (!sharesPass)
+    await forEachKeyRow(abortable, createTableLoader(abortable.cluster, snapshot.map.tables), visit);
   const state = finish();
   const map = { ...snapshot.map };
   preparedStates.set(map, state);
@@ -114,16 +121,16 @@ function createRowSelector(
     else compacted.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), firsts[chunk]! + row);
   };
   const finish = (): DerivedState => {
-  let chunk = 0;
-  for (const place of compacted.aliveGroups().sort()) {
-    while (place >= (firsts[chunk + 1] ?? Infinity)) chunk++;
-    markLive(rowTrackers[chunk]!, place - firsts[chunk]!, 0);
-  }
-  return {
-    // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
-    rowChunks: nameless === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
-    leases: leases.buildLeaseRows(below !== undefined),
+    let chunk = 0;
+    for (const place of compacted.aliveGroups().sort()) {
+      while (place >= (firsts[chunk + 1] ?? Infinity)) chunk++;
+      markLive(rowTrackers[chunk]!, place - firsts[chunk]!, 0);
+    }
+    return {
+      // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
+      rowChunks: nameless === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
+      leases: leases.buildLeaseRows(below !== undefined),
+    };
   };
-};
-return { visit, finish };
+  return { visit, finish };
 }

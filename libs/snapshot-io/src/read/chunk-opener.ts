@@ -183,7 +183,10 @@ export class RowChunks<Opened, Decoded> {
 
   #isReadAheadFull(): boolean {
     const { size } = this.#opening;
-    const bytes = [...this.#opening.keys()].reduce((sum, chunk) => sum + this.#bytesOf(this.#chunks[chunk]!), 0);
+    const bytes = [...this.#opening.keys()].reduce(
+      (sum, chunk) => sum + this.#bytesOf(this.#chunks[chunk]!),
+      0,
+    );
     return size >= READ_AHEAD.most || (size >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes);
   }
 

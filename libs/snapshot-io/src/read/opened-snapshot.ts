@@ -46,7 +46,13 @@ export interface OpenedSnapshot {
  * @param chunk the chunk's index in the map
  * @param entry the row's index in `columns`, which come from the tables
  */
-export type KeyRowVisitor = (rows: DecodedRows, row: number, chunk: number, columns: RowColumns, entry: number) => void;
+export type KeyRowVisitor = (
+  rows: DecodedRows,
+  row: number,
+  chunk: number,
+  columns: RowColumns,
+  entry: number,
+) => void;
 
 /** How far a restore point is confirmed by hashes that etcd computed. */
 export interface Verification {
