@@ -13,7 +13,7 @@ import {
   requestBackup,
   waitForBackup,
 } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, EXTRA_BASE_LABELS, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
   type Background,
   type Boot,
@@ -117,6 +117,9 @@ export function startContinuousBackup(
       memoryBudget: room,
       signal,
       backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
+      extraBases: {
+        take: (stopSignal) => requestBackupAndWait(boot, name, withClusterInStore, stopSignal, EXTRA_BASE_LABELS),
+      },
       everyMs: cluster.followSeconds! * 1000,
       limitConcurrency: resumeLimiters[store],
       note: (sentence) => log.debug(sentence, logFields),
@@ -137,12 +140,13 @@ async function requestBackupAndWait(
   cluster: string,
   inStore: <T>(work: (storedCluster: Cluster) => Promise<T>) => Promise<T>,
   signal: AbortSignal,
+  labels?: Readonly<Record<string, string>>,
 ): Promise<SnapshotSummary> {
   // Retries reuse the request id, so that they yield one backup.
   const request = randomUUID();
   for (;;) {
     try {
-      await requestBackup(redis, { cluster, request, requestedBy: 'follower' });
+      await requestBackup(redis, { cluster, request, labels, requestedBy: 'follower' });
       break;
     } catch (error) {
       if (!isJobsError(error) || !error.retryable) throw error;

@@ -1,5 +1,5 @@
 import { addChild, emitOnce } from '@etcd-kloset/jobs/internal';
-import { clusterByName } from '@etcd-kloset/kloset';
+import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, isExtraBase } from '@etcd-kloset/kloset';
 import {
   draftSnapshot,
   type MakeSink,
@@ -111,7 +111,7 @@ async function buildDraft(
       metrics.changeLogGaps.add(1, logFields);
       return emitOnce(redis, 'cluster.gap', { ...logFields, ...gap });
     },
-    fullEveryMs: definition.fullEverySeconds && definition.fullEverySeconds * 1000,
+    fullEveryMs: (definition.fullEverySeconds && definition.fullEverySeconds * 1000) ?? (isExtraBase(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
     labels: { ...definition.labels, ...job.data.labels },
     attach: await resolveAttachments(definition, secrets.folder),
     encryptedAttachments: [...attachments, ...hostFiles],

@@ -275,7 +275,8 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     sink,
     parent,
     spoolFolder,
-    isBasis: options.fullEveryMs !== undefined,
+    // A follower's extra base snapshots are incremental.
+    isBasis: options.fullEveryMs !== undefined || options.isFollowed === true,
     isNewCluster: options.isNewCluster,
     facts: {
       ...buildSourceFacts(options),

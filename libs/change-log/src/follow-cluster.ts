@@ -13,6 +13,7 @@ import { type Cluster, findNewestSnapshot, putSegment, recheckEpochBeforeCommit 
 import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import { type FollowerState } from './chain-keeper.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
+import { ExtraBaseSnapshots } from './extra-base-snapshots.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
 import { FollowerClock } from './follower-clock.ts';
 import { PendingSegments } from './pending-segments.ts';
@@ -33,13 +34,14 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   const pending = new PendingSegments(options.memoryBudget, clock, options.everyMs);
   const times = new StoredTimes(options.onStored);
   const [failed, ended] = [new AbortController(), new AbortController()];
-  const storing = storeSegments({ pending, times, clock }, ended.signal, options).catch((error: unknown) =>
-    failed.abort(error),
-  );
   const fail = (error: unknown): void => {
     if (!signal.aborted) failed.abort(error);
   };
   const watching = { ...options, signal: AbortSignal.any([signal, failed.signal]) };
+  const extraBases = new ExtraBaseSnapshots(watching, fail);
+  const storing = storeSegments({ pending, times, clock }, extraBases, ended.signal, options).catch((error: unknown) =>
+    failed.abort(error),
+  );
   const watcher = new ClusterWatcher(watching, { pending, times, clock }, fail);
   // If the machine was reverted together with etcd, the watch is still open, but the store holds a future that no longer exists.
   clock.onJump = (lastCertainMs) => {
@@ -51,12 +53,14 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   ended.abort();
   await storing;
   pending.releaseBudget();
+  await extraBases.waitUntilIdle();
   failed.signal.throwIfAborted();
 }
 
 /** Stores queued segments until the watcher has ended. While the store is unavailable, they stay in the queue. */
 async function storeSegments(
   { pending, times, clock }: FollowerState,
+  extraBases: ExtraBaseSnapshots,
   ended: AbortSignal,
   { inStore, everyMs, firstIntervalMs = everyMs, note, warn, onPut }: FollowOptions,
 ): Promise<void> {
@@ -82,6 +86,7 @@ async function storeSegments(
         const id = await putSegment(cluster, description, rows, receivedAt);
         next.chain.previous = id;
         onPut?.(cluster, id, description.activity);
+        extraBases.recordSegment(description, rows.bytes.length);
         stored = description.to;
         times.recordStoredRevision(stored);
         if (isUnavailable || Date.now() - notedAt > PROGRESS_NOTE_MS) {

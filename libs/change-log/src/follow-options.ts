@@ -8,6 +8,15 @@ import { type StoredUntil } from './stored-until-tracker.ts';
 /** How long the follower waits before it retries an unavailable cluster or store. */
 export const RETRY_MS = 5_000;
 
+interface ExtraBaseOptions {
+  /** Takes a snapshot with the labels `EXTRA_BASE_LABELS`. After a failure, the follower warns and tries again later. */
+  readonly take: (signal: AbortSignal) => Promise<unknown>;
+  /** The shortest time between two attempts. Default: ten minutes. */
+  readonly minIntervalMs?: number | undefined;
+  /** See `findReplayLimit`. */
+  readonly minReplayLimitBytes?: number | undefined;
+}
+
 export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   /** Opens the cluster's part of the store while `work` runs. It is called again after a failure, because a disk may have been remounted. */
   readonly inStore: <T>(work: (cluster: Cluster) => Promise<T>) => Promise<T>;
@@ -19,6 +28,8 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
    * @param revision that the snapshot must reach
    */
   readonly backUp: (revision: number) => Promise<Pick<SnapshotSummary, 'revision' | 'etcd'>>;
+  /** Keeps restores fast with further snapshots when the change log grows. Default: none are taken. */
+  readonly extraBases?: ExtraBaseOptions | undefined;
   /** How often buffered changes are stored. */
   readonly everyMs: number;
   /** When the first changes are stored, if that is sooner than `everyMs`. */

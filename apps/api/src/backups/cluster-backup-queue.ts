@@ -14,6 +14,7 @@ import {
   type RequestJob,
   runScript,
 } from '@etcd-kloset/jobs/internal';
+import { isExtraBase } from '@etcd-kloset/kloset';
 import { labelsSchema } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 import { ApiError } from '../api-error.ts';
@@ -207,10 +208,13 @@ async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<
 
 /** The job's data with the request's labels and requester, or undefined if one snapshot cannot hold both sets of labels. */
 function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
-  const own = job.labels ?? {};
-  const added = Object.entries(request.labels ?? {}).filter(([key, value]) => own[key] !== value);
+  // Any snapshot serves as a base, but retention does not keep an extra base snapshot as long as another one.
+  const isMixed = isExtraBase(job) !== isExtraBase(request);
+  const [jobLabels, requestLabels] = [job, request].map((each) => (isMixed && isExtraBase(each) ? undefined : each.labels));
+  const own = jobLabels ?? {};
+  const added = Object.entries(requestLabels ?? {}).filter(([key, value]) => own[key] !== value);
   if (added.some(([key]) => Object.hasOwn(own, key))) return undefined;
-  const labels = added.length === 0 ? job.labels : { ...own, ...request.labels };
+  const labels = added.length === 0 ? jobLabels : { ...own, ...requestLabels };
   if (added.length > 0 && !labelsSchema.safeParse(labels).success) return undefined;
   const all = [job.requestedBy, ...(job.alsoRequestedBy ?? []), request.requestedBy];
   const [requestedBy, ...others] = new Set(all.filter((name) => name !== undefined));

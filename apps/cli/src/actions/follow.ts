@@ -1,4 +1,4 @@
-import { clusterByName } from '@etcd-kloset/kloset';
+import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, EXTRA_BASE_LABELS, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
 import { type Action } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
@@ -35,6 +35,16 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     signal: new AbortController().signal,
   };
   let storeReport: Report = report;
+  const backUp = async (backup: typeof invocation, fullEveryMs?: number): Promise<SnapshotSummary> => {
+    const clock = createStageTimer();
+    const summary = await takeSnapshot(backup, connection, clock, { fullEveryMs });
+    const inOneLine: Report = {
+      ...report,
+      answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
+    };
+    reportBackupResult(summary, inOneLine, clock);
+    return summary;
+  };
   await followCluster({
     connection,
     everyMs: options.interval,
@@ -57,15 +67,12 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
       storeReport = { ...report, note: () => undefined, warn: () => undefined };
       return storeResult;
     },
-    backUp: async () => {
-      const clock = createStageTimer();
-      const summary = await takeSnapshot(invocation, connection, clock);
-      const inOneLine: Report = {
-        ...report,
-        answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
-      };
-      reportBackupResult(summary, inOneLine, clock);
-      return summary;
+    backUp: () => backUp(invocation),
+    extraBases: {
+      take: (stopSignal) => {
+        const label = [...options.label, ...Object.entries(EXTRA_BASE_LABELS)];
+        return backUp({ ...invocation, options: { ...options, label }, signal: stopSignal }, EXTRA_BASE_FULL_EVERY_MS);
+      },
     },
   });
   return 0;

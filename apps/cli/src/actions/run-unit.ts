@@ -1,7 +1,7 @@
 /* The work of the units that `setup` installs. Every host of a cluster has the same units, and the store shows what is left to do. */
 import { type Evidence } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { findNewestSnapshot, newTimestampedId } from '@etcd-kloset/kloset';
+import { findNewestSnapshot, isExtraBase, newTimestampedId } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action, type CommandOutcome, type ExitCode } from '../commands/command.ts';
@@ -52,18 +52,17 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
   return outcome.exitCode === 0 ? 0 : 1;
 }
 
-/** A recovered cluster has a new id, so the snapshots from before a recovery do not count. */
+/** A recovered cluster has a new id, so the snapshots from before a recovery do not count. Retention does not keep extra base snapshots as long, so they do not count either. */
 async function findSnapshotOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
   const clusterId = await readEtcdClusterId(invocation);
   const startMs = Date.now() - (Date.now() % HOUR_MS);
   const summary = await withCluster(invocation, (cluster) =>
-    findNewestSnapshot(cluster, ({ proof, etcd }) => proof === 'proven' && etcd.clusterId === clusterId, {
+    findNewestSnapshot(cluster, (each) => !isExtraBase(each), {
       after: newTimestampedId(new Date(startMs - 1)),
       before: newTimestampedId(new Date(startMs + HOUR_MS)),
-      limit: 1,
     }),
   );
-  return summary?.id;
+  return summary?.proof === 'proven' && summary.etcd.clusterId === clusterId ? summary.id : undefined;
 }
 
 /** A step that fails does not keep the others from running. */

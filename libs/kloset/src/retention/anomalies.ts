@@ -1,3 +1,4 @@
+import { isExtraBase } from '../change-log/replay-limit.ts';
 import { timeOfId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import {
@@ -45,7 +46,9 @@ export function findAnomaly(
     const message = `${ahead.id} is dated in the future: it was stored at ${ahead.arrived.toISOString()}`;
     return { code: 'retention.wrong-time', message, snapshot: ahead.id };
   }
-  return findKeyCountDrop(oldestFirst, isNotYetAccepted) ?? findExcessSnapshots(oldestFirst, schedule);
+  // Extra base snapshots follow no schedule, and must not split one large loss of keys into small ones.
+  const scheduled = oldestFirst.filter(({ summary }) => !isExtraBase(summary));
+  return findKeyCountDrop(oldestFirst, isNotYetAccepted) ?? findKeyCountDrop(scheduled, isNotYetAccepted) ?? findExcessSnapshots(scheduled, schedule);
 }
 
 function findKeyCountDrop(
@@ -133,15 +136,23 @@ const MIN_SAMPLES = 4;
 
 /**
  * Returns the median interval of recent backups in milliseconds. It uses the timestamp in each snapshot's
- * parent id, which works even if the parent has been forgotten.
+ * parent id, which works even if the parent has been forgotten. Extra base snapshots are skipped.
  *
  * @param oldestFirst the snapshots of one cluster
  * @returns undefined if there are too few backups
  */
 export function estimateBackupInterval(oldestFirst: readonly SummarizedCandidate[]): number | undefined {
+  /** The last snapshot before each extra base snapshot that is not one itself. */
+  const ancestors = new Map<string, string | undefined>();
+  const skipExtraBases = (id: string | undefined): string | undefined =>
+    id !== undefined && ancestors.has(id) ? ancestors.get(id) : id;
+  for (const { id, summary } of oldestFirst) if (isExtraBase(summary)) ancestors.set(id, skipExtraBases(summary.parent));
   const distances = oldestFirst
-    .filter((each) => arrivedOnTime(each) && each.summary.source === 'cluster')
-    .flatMap(({ time, summary: { parent } }) => (parent === undefined ? [] : [+time - +timeOfId(parent)]))
+    .filter((each) => arrivedOnTime(each) && each.summary.source === 'cluster' && !ancestors.has(each.id))
+    .flatMap(({ time, summary }) => {
+      const parent = skipExtraBases(summary.parent);
+      return parent === undefined ? [] : [+time - +timeOfId(parent)];
+    })
     .filter((distance) => distance > 0)
     .slice(-MAX_SAMPLES);
   if (distances.length < MIN_SAMPLES) return undefined;

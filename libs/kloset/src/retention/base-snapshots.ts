@@ -1,6 +1,7 @@
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { spanOfSnapshot } from '../change-log/change-log-holes.ts';
+import { findReplayLimit, measureReplay } from '../change-log/replay-limit.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { readTimelines } from '../change-log/timelines.ts';
@@ -28,11 +29,12 @@ export function canBeBaseSnapshot({
 
 /**
  * Finds the snapshots that retention must keep so that the whole change log stays usable: the first one, the
- * first after each gap, rollback or known damage, and one per day. It also finds a timeline's last snapshot if that
+ * first after each gap, rollback or known damage, one per day, and enough to keep each replay within its limit. It also finds a timeline's last snapshot if that
  * has writes that the follower did not store, for example just before etcd lost its data.
  *
  * @param oldestFirst the snapshots that can be a base
  * @param stays whether the retention policy keeps a snapshot anyway
+ * @param minReplayLimitBytes see `findReplayLimit`
  * @returns the ids of the additional snapshots to keep
  * @throws StorageError; the signal's reason
  */
@@ -41,7 +43,7 @@ export async function findRequiredBaseSnapshots(
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
   stays: (id: string) => boolean,
-  signal: AbortSignal | undefined,
+  { signal, minReplayLimitBytes }: { readonly signal?: AbortSignal | undefined; readonly minReplayLimitBytes?: number | undefined },
 ): Promise<ReadonlySet<string>> {
   const bases = new Set<string>();
   if (oldestFirst.every(({ id }) => stays(id))) return bases;
@@ -49,7 +51,7 @@ export async function findRequiredBaseSnapshots(
   for (const { snapshots, segments } of await readTimelines(cluster, oldestFirst, signal)) {
     const unusable = new Set(segments.filter(({ digest }) => corrupt.has(digest)).map(({ id }) => id));
     // The last kept snapshot from which the change log leads to the current one. Its record is read only if a decision depends on it.
-    let base: { readonly summary: SnapshotSummary; isDamaged?: boolean } | undefined;
+    let base: { readonly summary: SnapshotSummary; isDamaged?: boolean; replayBytes: number } | undefined;
     for (const [index, summary] of snapshots.entries()) {
       const next = snapshots[index + 1];
       const target = next?.revision ?? Infinity;
@@ -58,16 +60,21 @@ export async function findRequiredBaseSnapshots(
       // A repair may restore a corrupt segment, so its base snapshot is still needed.
       const plan = planReplay(summary, target, segments);
       const isReplayed = plan.segments.length > 0;
+      const replayBytes = measureReplay(plan.segments);
+      if (base !== undefined) base.replayBytes += replayBytes;
       if (!stays(summary.id) && (isReplayed || isLastWithLoggedRevision(summary, next, segments))) {
         if (base !== undefined)
           base.isDamaged ??= await isSnapshotDamaged(cluster, listing, corrupt, base.summary.id);
         if (base === undefined || base.isDamaged === true) bases.add(summary.id);
-        else if (isReplayed && until - Date.parse(base.summary.time) > MAX_REPLAY_MS) bases.add(summary.id);
+        else if (isReplayed) {
+          const isTooOld = until - Date.parse(base.summary.time) > MAX_REPLAY_MS;
+          if (isTooOld || base.replayBytes > findReplayLimit(base.summary, minReplayLimitBytes)) bases.add(summary.id);
+        }
       }
       const hasLastWrites =
         next === undefined && segments.length > 0 && segments.every(({ to }) => to < summary.revision);
       if (hasLastWrites && !stays(summary.id)) bases.add(summary.id);
-      if (stays(summary.id) || bases.has(summary.id)) base = { summary };
+      if (stays(summary.id) || bases.has(summary.id)) base = { summary, replayBytes };
       const { reached } = unusable.size === 0 ? plan : planReplay(summary, target, segments, unusable);
       if (reached < target) base = undefined;
     }

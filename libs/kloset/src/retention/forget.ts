@@ -1,6 +1,7 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
+import { isExtraBase } from '../change-log/replay-limit.ts';
 import { hasHostFiles } from '../snapshots/host-files.ts';
 import { putMarker, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
@@ -23,6 +24,7 @@ import {
  * - Whatever the rules say, retention keeps the newest snapshot, the newest verified snapshot, pinned
  *   snapshots, snapshots that still have to be replicated, the newest copy of the host files, and the base
  *   snapshots of the change log.
+ * - The follower's extra base snapshots never displace another snapshot.
  * - Unreadable snapshots and snapshots written with retired keys are kept, and they do not count towards any
  *   rule.
  * - Snapshots that an attacker adds with a writer key cannot displace real ones (see choose-snapshots-to-keep.ts).
@@ -42,6 +44,8 @@ export interface ForgetOptions {
   readonly wantedElsewhere?: ReadonlySet<string> | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Lets a simulation reach the replay limit with little data. See `findReplayLimit`. */
+  readonly minReplayLimitBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -98,7 +102,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
 
   const hasLabels = ({ summary }: SummarizedCandidate): boolean =>
     Object.entries(labels).every(([key, value]) => summary.labels[key] === value);
-  const byRules = chooseSnapshotsToKeep(present.filter(hasLabels), rules, history);
+  const byRules = applyRulesBesideExtraBases(present.filter(hasLabels), rules, history);
   const always = await findAlwaysKept(cluster, present, listing.snapshots);
   const subject = [...present, ...late].filter(hasLabels).sort(compareByTime);
   const reasonsById = new Map(
@@ -123,7 +127,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     listing,
     possibleBases.map(({ summary }) => summary),
     isKept,
-    signal,
+    options,
   ))
     reasonsById.set(id, ['followed']);
   const decisions = subject.map(({ id, summary }): ForgetDecision => ({
@@ -144,6 +148,23 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     current: newest && { upTo: newest.id, arrived: newest.arrived, every: usual },
     shouldAcceptCurrent: last === undefined || isSlower,
   };
+}
+
+/**
+ * Applies the rules as if there were no extra base snapshots. The rules then also keep an extra base snapshot for each period that has no
+ * other snapshot, so that a failing backup schedule leaves no hole.
+ */
+function applyRulesBesideExtraBases(
+  candidates: readonly SummarizedCandidate[],
+  rules: RetentionRules,
+  schedule: BackupSchedule,
+): ReadonlyMap<string, KeepReason[]> {
+  const extras = new Set(candidates.filter(({ summary }) => isExtraBase(summary)).map(({ id }) => id));
+  const kept = chooseSnapshotsToKeep(candidates.filter(({ id }) => !extras.has(id)), rules, schedule);
+  if (extras.size === 0) return kept;
+  const ranked = candidates.map((each) => (extras.has(each.id) ? { ...each, worth: 0 as const } : each));
+  for (const [id, reasons] of chooseSnapshotsToKeep(ranked, rules)) if (extras.has(id)) kept.set(id, reasons);
+  return kept;
 }
 
 /**

@@ -1,0 +1,89 @@
+/*
+ * Takes an extra base snapshot when a restore would have to replay too much of the change log.
+ *
+ * The decision is made from the store, so a scheduled backup or another follower's snapshot counts as a base. The follower's own count
+ * of stored changes says only when to look.
+ */
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import {
+  type Cluster,
+  findNewestSnapshot,
+  findReplayLimit,
+  measureReplay,
+  MIN_REPLAY_LIMIT_BYTES,
+  planReplay,
+  readSegmentsAfter,
+  type SegmentDescription,
+} from '@etcd-kloset/kloset';
+import { type FollowOptions } from './follow-options.ts';
+
+/** A snapshot of Kubernetes holds up to ten minutes of history, so more frequent ones would overlap. */
+const MIN_INTERVAL_MS = 10 * 60_000;
+/** The follower looks at the store again after at least this share of the limit. It also delays each look by up to this share at random, so that two followers rarely take a snapshot together. */
+const STEP_SHARE = 1 / 20;
+
+export class ExtraBaseSnapshots {
+  readonly #options: FollowOptions;
+  /** All sizes are results of `measureReplay`. */
+  readonly #minLimitBytes: number;
+  #storedBytes = 0;
+  #nextCheckAtBytes: number;
+  /** A time of `performance.now()`. */
+  #notBefore = -Infinity;
+  #running: Promise<void> | undefined;
+  readonly #fail: (error: unknown) => void;
+
+  /** @param fail receives unexpected errors */
+  constructor(options: FollowOptions, fail: (error: unknown) => void) {
+    this.#options = options;
+    this.#fail = fail;
+    this.#minLimitBytes = options.extraBases?.minReplayLimitBytes ?? MIN_REPLAY_LIMIT_BYTES;
+    this.#nextCheckAtBytes = this.#minLimitBytes * STEP_SHARE;
+  }
+
+  /** Counts a stored segment. A snapshot runs in the background, so that it never delays the next segment. */
+  recordSegment({ etcdCluster, after, to }: SegmentDescription, rowBytes: number): void {
+    this.#storedBytes += measureReplay([{ after, to, rowBytes }]);
+    if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#notBefore) return;
+    this.#running ??= this.#takeIfNeeded(etcdCluster)
+      .catch(this.#fail)
+      .finally(() => (this.#running = undefined));
+  }
+
+  /** Waits for a running snapshot, which the follower's signal aborts. */
+  async waitUntilIdle(): Promise<void> {
+    await this.#running;
+  }
+
+  async #takeIfNeeded(etcdCluster: string): Promise<void> {
+    const { extraBases, inStore, limitConcurrency = (work) => work(), note, warn, signal } = this.#options;
+    if (extraBases === undefined || signal.aborted) return;
+    const { minIntervalMs = MIN_INTERVAL_MS } = extraBases;
+    const storedBytes = this.#storedBytes;
+    try {
+      const { bytes, limit } = await limitConcurrency(() => inStore((cluster) => this.#measureNewestReplay(cluster, etcdCluster)));
+      const isTooLong = bytes > limit;
+      if (isTooLong) {
+        note?.('taking an extra base snapshot, so that restores replay less of the change log');
+        await extraBases.take(signal);
+        this.#notBefore = performance.now() + minIntervalMs;
+      }
+      const step = limit * STEP_SHARE;
+      this.#nextCheckAtBytes = storedBytes + Math.max(step, isTooLong ? limit : limit - bytes) + Math.random() * step;
+    } catch (error) {
+      if (this.#options.signal.aborted) return;
+      if (!isKlosetError(error)) throw error;
+      this.#notBefore = performance.now() + minIntervalMs;
+      warn?.(`no extra base snapshot was taken, so point-in-time restores may be slower: ${describeError(error)}`);
+    }
+  }
+
+  async #measureNewestReplay(cluster: Cluster, etcdCluster: string): Promise<{ readonly bytes: number; readonly limit: number }> {
+    const { signal } = this.#options;
+    signal.throwIfAborted();
+    const base = await findNewestSnapshot(cluster, ({ etcd }) => etcd.clusterId === etcdCluster);
+    if (base === undefined) return { bytes: 0, limit: this.#minLimitBytes };
+    const { segments } = planReplay(base, Infinity, await readSegmentsAfter(cluster, base, signal));
+    return { bytes: measureReplay(segments), limit: findReplayLimit(base, this.#minLimitBytes) };
+  }
+}

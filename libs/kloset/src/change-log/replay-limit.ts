@@ -1,0 +1,45 @@
+/*
+ * Limits how much of the change log a restore replays. The follower adds a base snapshot when the limit is exceeded, and retention keeps
+ * enough snapshots to stay within it.
+ */
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { type SegmentOutline } from './segment-header-summaries.ts';
+
+const EXTRA_BASE_LABEL = 'etcd-kloset/extra-base';
+
+/** The labels of a snapshot that the follower takes only to shorten the replay. */
+export const EXTRA_BASE_LABELS: Readonly<Record<string, string>> = { [EXTRA_BASE_LABEL]: 'true' };
+
+/** How often an extra base snapshot reads the whole database, unless the cluster has an interval of its own. */
+export const EXTRA_BASE_FULL_EVERY_MS = 86_400_000;
+
+/** Whether a snapshot, or the request for one, is an extra base snapshot. */
+export function isExtraBase({ labels }: { readonly labels?: Readonly<Record<string, string>> | undefined }): boolean {
+  return labels?.[EXTRA_BASE_LABEL] !== undefined;
+}
+
+/** A replay of this size takes less time than the start of the program. */
+export const MIN_REPLAY_LIMIT_BYTES = 16 * 1024 * 1024;
+/** A replay may have this share of its base snapshot's size. */
+const MAX_REPLAY_SHARE = 1 / 5;
+/** Besides its bytes, each row takes about as long to restore as this many bytes. */
+const ROW_OVERHEAD_BYTES = 500;
+/** Estimates the size of a segment that does not record it. */
+const USUAL_COMPRESSION_RATIO = 6;
+
+/** Returns the size of a replay, weighted by the time that it takes. */
+export function measureReplay(
+  segments: readonly (Pick<SegmentOutline, 'after' | 'to' | 'rowBytes'> & Partial<Pick<SegmentOutline, 'rows'>>)[],
+): number {
+  return segments.reduce(
+    (sum, { after, to, rows, rowBytes = (rows?.size ?? 0) * USUAL_COMPRESSION_RATIO }) =>
+      after === to ? sum : sum + rowBytes + (to - after) * ROW_OVERHEAD_BYTES,
+    0,
+  );
+}
+
+/** Returns the largest result of {@link measureReplay} that is acceptable for a base snapshot. */
+export function findReplayLimit({ buckets }: SnapshotSummary, minBytes = MIN_REPLAY_LIMIT_BYTES): number {
+  const size = buckets.reduce((sum, { rows, bytes }) => sum + bytes + rows * ROW_OVERHEAD_BYTES, 0);
+  return Math.max(minBytes, size * MAX_REPLAY_SHARE);
+}
