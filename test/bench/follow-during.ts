@@ -27,11 +27,12 @@ export async function followDuring(
   cluster: string,
   endpoints: readonly string[],
   write: () => Promise<ChurnReport>,
+  options: Pick<FollowerOrder, 'everyMs' | 'takesExtraBases'> = { everyMs: SEGMENT_INTERVAL_MS },
 ): Promise<FollowerCost> {
   const before = await measureChangeLog(storage);
   const follower = fork(path.join(import.meta.dirname, 'follower-main.ts'), { serialization: 'advanced' });
   const reports = on(follower, 'message', { close: ['exit'] }) as AsyncIterableIterator<[FollowerReport]>;
-  follower.send({ store, bundle, cluster, endpoints, everyMs: SEGMENT_INTERVAL_MS } satisfies FollowerOrder);
+  follower.send({ store, bundle, cluster, endpoints, ...options } satisfies FollowerOrder);
   await reports.next();
   const { revision, bytes: received } = await write();
   for await (const [{ revision: stored, processorMs: own }] of reports) {

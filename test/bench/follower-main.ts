@@ -1,5 +1,13 @@
 import { once } from 'node:events';
-import { clusterByName, type MasterBundle, openStore, ownerRing } from '@etcd-kloset/kloset';
+import { backupCluster } from '@etcd-kloset/backup';
+import {
+  clusterByName,
+  EXTRA_BASE_FULL_EVERY_MS,
+  EXTRA_BASE_LABELS,
+  type MasterBundle,
+  openStore,
+  ownerRing,
+} from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
 import { openStorage } from '@etcd-kloset/storage';
 
@@ -10,6 +18,7 @@ export interface FollowerOrder {
   readonly cluster: string;
   readonly endpoints: readonly string[];
   readonly everyMs: number;
+  readonly takesExtraBases?: boolean;
 }
 
 /** A progress report. The first one means that the watch has started. */
@@ -20,7 +29,10 @@ export interface FollowerReport {
 }
 
 // Runs continuous backup until the next message, and reports its CPU time.
-const [{ store, bundle, cluster, endpoints, everyMs }] = (await once(process, 'message')) as [FollowerOrder];
+const [{ store, bundle, cluster, endpoints, everyMs, takesExtraBases = false }] = (await once(
+  process,
+  'message',
+)) as [FollowerOrder];
 const ending = new AbortController();
 process.once('message', () => ending.abort());
 const opened = clusterByName(await openStore(await openStorage(store)), ownerRing(bundle), cluster);
@@ -29,11 +41,24 @@ const report = (revision: number): void => {
   const { user, system } = process.cpuUsage(before);
   process.send!({ revision, processorMs: (user + system) / 1000 } satisfies FollowerReport);
 };
+const take = (signal: AbortSignal): Promise<unknown> =>
+  backupCluster({
+    store: opened.store,
+    ring: opened.ring,
+    cluster,
+    connection: { endpoints },
+    labels: EXTRA_BASE_LABELS,
+    fullEveryMs: EXTRA_BASE_FULL_EVERY_MS,
+    warn: console.warn,
+    signal,
+  });
 await followCluster({
   inStore: (work) => work(opened),
   connection: { endpoints },
   backUp: () => Promise.reject(new Error('the change log has a gap')),
   everyMs,
+  // One interval stands for a minute.
+  extraBases: takesExtraBases ? { take, minIntervalMs: 10 * everyMs } : undefined,
   signal: ending.signal,
   note: () => report(0),
   onStored: ({ revision }) => report(revision),

@@ -13,7 +13,13 @@ import {
   requestBackup,
   waitForBackup,
 } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, EXTRA_BASE_LABELS, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  clusterByName,
+  EXTRA_BASE_LABELS,
+  readSummary,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import {
   type Background,
   type Boot,
@@ -118,7 +124,8 @@ export function startContinuousBackup(
       signal,
       backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
       extraBases: {
-        take: (stopSignal) => requestBackupAndWait(boot, name, withClusterInStore, stopSignal, EXTRA_BASE_LABELS),
+        take: (stopSignal) =>
+          requestBackupAndWait(boot, name, withClusterInStore, stopSignal, EXTRA_BASE_LABELS),
       },
       everyMs: cluster.followSeconds! * 1000,
       limitConcurrency: resumeLimiters[store],

@@ -111,7 +111,9 @@ async function buildDraft(
       metrics.changeLogGaps.add(1, logFields);
       return emitOnce(redis, 'cluster.gap', { ...logFields, ...gap });
     },
-    fullEveryMs: (definition.fullEverySeconds && definition.fullEverySeconds * 1000) ?? (isExtraBase(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
+    fullEveryMs:
+      (definition.fullEverySeconds && definition.fullEverySeconds * 1000) ??
+      (isExtraBase(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
     labels: { ...definition.labels, ...job.data.labels },
     attach: await resolveAttachments(definition, secrets.folder),
     encryptedAttachments: [...attachments, ...hostFiles],

@@ -61,7 +61,9 @@ export class ExtraBaseSnapshots {
     const { minIntervalMs = MIN_INTERVAL_MS } = extraBases;
     const storedBytes = this.#storedBytes;
     try {
-      const { bytes, limit } = await limitConcurrency(() => inStore((cluster) => this.#measureNewestReplay(cluster, etcdCluster)));
+      const { bytes, limit } = await limitConcurrency(() =>
+        inStore((cluster) => this.#measureNewestReplay(cluster, etcdCluster)),
+      );
       const isTooLong = bytes > limit;
       if (isTooLong) {
         note?.('taking an extra base snapshot, so that restores replay less of the change log');
@@ -69,16 +71,22 @@ export class ExtraBaseSnapshots {
         this.#notBefore = performance.now() + minIntervalMs;
       }
       const step = limit * STEP_SHARE;
-      this.#nextCheckAtBytes = storedBytes + Math.max(step, isTooLong ? limit : limit - bytes) + Math.random() * step;
+      this.#nextCheckAtBytes =
+        storedBytes + Math.max(step, isTooLong ? limit : limit - bytes) + Math.random() * step;
     } catch (error) {
       if (this.#options.signal.aborted) return;
       if (!isKlosetError(error)) throw error;
       this.#notBefore = performance.now() + minIntervalMs;
-      warn?.(`no extra base snapshot was taken, so point-in-time restores may be slower: ${describeError(error)}`);
+      warn?.(
+        `no extra base snapshot was taken, so point-in-time restores may be slower: ${describeError(error)}`,
+      );
     }
   }
 
-  async #measureNewestReplay(cluster: Cluster, etcdCluster: string): Promise<{ readonly bytes: number; readonly limit: number }> {
+  async #measureNewestReplay(
+    cluster: Cluster,
+    etcdCluster: string,
+  ): Promise<{ readonly bytes: number; readonly limit: number }> {
     const { signal } = this.#options;
     signal.throwIfAborted();
     const base = await findNewestSnapshot(cluster, ({ etcd }) => etcd.clusterId === etcdCluster);

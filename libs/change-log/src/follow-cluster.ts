@@ -39,8 +39,8 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   };
   const watching = { ...options, signal: AbortSignal.any([signal, failed.signal]) };
   const extraBases = new ExtraBaseSnapshots(watching, fail);
-  const storing = storeSegments({ pending, times, clock }, extraBases, ended.signal, options).catch((error: unknown) =>
-    failed.abort(error),
+  const storing = storeSegments({ pending, times, clock }, extraBases, ended.signal, options).catch(
+    (error: unknown) => failed.abort(error),
   );
   const watcher = new ClusterWatcher(watching, { pending, times, clock }, fail);
   // If the machine was reverted together with etcd, the watch is still open, but the store holds a future that no longer exists.

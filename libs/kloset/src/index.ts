@@ -384,7 +384,14 @@ export {
   unpinSnapshot,
 } from './retention/pin-or-forget-one.ts';
 export { keepsNothing, validateRetentionRules, type RetentionRules } from './retention/rules.ts';
-export { EXTRA_BASE_FULL_EVERY_MS, EXTRA_BASE_LABELS, findReplayLimit, isExtraBase, measureReplay, MIN_REPLAY_LIMIT_BYTES } from './change-log/replay-limit.ts';
+export {
+  EXTRA_BASE_FULL_EVERY_MS,
+  EXTRA_BASE_LABELS,
+  findReplayLimit,
+  isExtraBase,
+  measureReplay,
+  MIN_REPLAY_LIMIT_BYTES,
+} from './change-log/replay-limit.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
 export {
   collectActivity,

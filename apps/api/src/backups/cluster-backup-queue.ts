@@ -210,7 +210,9 @@ async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<
 function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
   // Any snapshot serves as a base, but retention does not keep an extra base snapshot as long as another one.
   const isMixed = isExtraBase(job) !== isExtraBase(request);
-  const [jobLabels, requestLabels] = [job, request].map((each) => (isMixed && isExtraBase(each) ? undefined : each.labels));
+  const [jobLabels, requestLabels] = [job, request].map((each) =>
+    isMixed && isExtraBase(each) ? undefined : each.labels,
+  );
   const own = jobLabels ?? {};
   const added = Object.entries(requestLabels ?? {}).filter(([key, value]) => own[key] !== value);
   if (added.some(([key]) => Object.hasOwn(own, key))) return undefined;

@@ -1,4 +1,9 @@
-import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, EXTRA_BASE_LABELS, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  EXTRA_BASE_FULL_EVERY_MS,
+  EXTRA_BASE_LABELS,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
 import { type Action } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
@@ -71,7 +76,10 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     extraBases: {
       take: (stopSignal) => {
         const label = [...options.label, ...Object.entries(EXTRA_BASE_LABELS)];
-        return backUp({ ...invocation, options: { ...options, label }, signal: stopSignal }, EXTRA_BASE_FULL_EVERY_MS);
+        return backUp(
+          { ...invocation, options: { ...options, label }, signal: stopSignal },
+          EXTRA_BASE_FULL_EVERY_MS,
+        );
       },
     },
   });

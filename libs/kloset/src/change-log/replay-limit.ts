@@ -14,7 +14,11 @@ export const EXTRA_BASE_LABELS: Readonly<Record<string, string>> = { [EXTRA_BASE
 export const EXTRA_BASE_FULL_EVERY_MS = 86_400_000;
 
 /** Whether a snapshot, or the request for one, is an extra base snapshot. */
-export function isExtraBase({ labels }: { readonly labels?: Readonly<Record<string, string>> | undefined }): boolean {
+export function isExtraBase({
+  labels,
+}: {
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+}): boolean {
   return labels?.[EXTRA_BASE_LABEL] !== undefined;
 }
 
@@ -29,7 +33,8 @@ const USUAL_COMPRESSION_RATIO = 6;
 
 /** Returns the size of a replay, weighted by the time that it takes. */
 export function measureReplay(
-  segments: readonly (Pick<SegmentOutline, 'after' | 'to' | 'rowBytes'> & Partial<Pick<SegmentOutline, 'rows'>>)[],
+  segments: readonly (Pick<SegmentOutline, 'after' | 'to' | 'rowBytes'> &
+    Partial<Pick<SegmentOutline, 'rows'>>)[],
 ): number {
   return segments.reduce(
     (sum, { after, to, rows, rowBytes = (rows?.size ?? 0) * USUAL_COMPRESSION_RATIO }) =>

@@ -48,7 +48,11 @@ export function findAnomaly(
   }
   // Extra base snapshots follow no schedule, and must not split one large loss of keys into small ones.
   const scheduled = oldestFirst.filter(({ summary }) => !isExtraBase(summary));
-  return findKeyCountDrop(oldestFirst, isNotYetAccepted) ?? findKeyCountDrop(scheduled, isNotYetAccepted) ?? findExcessSnapshots(scheduled, schedule);
+  return (
+    findKeyCountDrop(oldestFirst, isNotYetAccepted) ??
+    findKeyCountDrop(scheduled, isNotYetAccepted) ??
+    findExcessSnapshots(scheduled, schedule)
+  );
 }
 
 function findKeyCountDrop(
@@ -146,7 +150,8 @@ export function estimateBackupInterval(oldestFirst: readonly SummarizedCandidate
   const ancestors = new Map<string, string | undefined>();
   const skipExtraBases = (id: string | undefined): string | undefined =>
     id !== undefined && ancestors.has(id) ? ancestors.get(id) : id;
-  for (const { id, summary } of oldestFirst) if (isExtraBase(summary)) ancestors.set(id, skipExtraBases(summary.parent));
+  for (const { id, summary } of oldestFirst)
+    if (isExtraBase(summary)) ancestors.set(id, skipExtraBases(summary.parent));
   const distances = oldestFirst
     .filter((each) => arrivedOnTime(each) && each.summary.source === 'cluster' && !ancestors.has(each.id))
     .flatMap(({ time, summary }) => {

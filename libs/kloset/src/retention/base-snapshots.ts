@@ -43,7 +43,10 @@ export async function findRequiredBaseSnapshots(
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
   stays: (id: string) => boolean,
-  { signal, minReplayLimitBytes }: { readonly signal?: AbortSignal | undefined; readonly minReplayLimitBytes?: number | undefined },
+  {
+    signal,
+    minReplayLimitBytes,
+  }: { readonly signal?: AbortSignal | undefined; readonly minReplayLimitBytes?: number | undefined },
 ): Promise<ReadonlySet<string>> {
   const bases = new Set<string>();
   if (oldestFirst.every(({ id }) => stays(id))) return bases;
@@ -68,7 +71,8 @@ export async function findRequiredBaseSnapshots(
         if (base === undefined || base.isDamaged === true) bases.add(summary.id);
         else if (isReplayed) {
           const isTooOld = until - Date.parse(base.summary.time) > MAX_REPLAY_MS;
-          if (isTooOld || base.replayBytes > findReplayLimit(base.summary, minReplayLimitBytes)) bases.add(summary.id);
+          if (isTooOld || base.replayBytes > findReplayLimit(base.summary, minReplayLimitBytes))
+            bases.add(summary.id);
         }
       }
       const hasLastWrites =

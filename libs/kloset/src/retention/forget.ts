@@ -160,7 +160,11 @@ function applyRulesBesideExtraBases(
   schedule: BackupSchedule,
 ): ReadonlyMap<string, KeepReason[]> {
   const extras = new Set(candidates.filter(({ summary }) => isExtraBase(summary)).map(({ id }) => id));
-  const kept = chooseSnapshotsToKeep(candidates.filter(({ id }) => !extras.has(id)), rules, schedule);
+  const kept = chooseSnapshotsToKeep(
+    candidates.filter(({ id }) => !extras.has(id)),
+    rules,
+    schedule,
+  );
   if (extras.size === 0) return kept;
   const ranked = candidates.map((each) => (extras.has(each.id) ? { ...each, worth: 0 as const } : each));
   for (const [id, reasons] of chooseSnapshotsToKeep(ranked, rules)) if (extras.has(id)) kept.set(id, reasons);
