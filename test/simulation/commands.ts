@@ -6,6 +6,8 @@ import { followCluster } from '@etcd-kloset/change-log';
 import {
   applyForgetPlan,
   checkStore,
+  EXTRA_BASE_FULL_EVERY_MS,
+  EXTRA_BASE_LABELS,
   ignoreObjectError,
   listClusterObjects,
   planForget,
@@ -55,6 +57,17 @@ export function startFollower(world: World, number: number, intervalSeconds: num
       connection: CONNECTION,
       inStore: (work) => work(primary.cluster(ring)),
       backUp: () => backUp(world, { ring, signal }),
+      extraBases: {
+        take: (stopSignal) =>
+          backUp(world, {
+            ring,
+            signal: stopSignal,
+            labels: EXTRA_BASE_LABELS,
+            fullEveryMs: EXTRA_BASE_FULL_EVERY_MS,
+          }),
+        minIntervalMs: 30_000,
+        minReplayLimitBytes: world.minReplayLimitBytes,
+      },
       everyMs: intervalSeconds * 1000,
       hashIntervalMs: 120_000,
       signal,
@@ -102,7 +115,12 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
     case 'forget': {
       const store = world.stores[event.store];
       return expectWindowKept(world, store, Infinity, async () =>
-        applyForgetPlan(await planForget(store.cluster(), { rules: { last: event.last } })),
+        applyForgetPlan(
+          await planForget(store.cluster(), {
+            rules: { last: event.last },
+            minReplayLimitBytes: world.minReplayLimitBytes,
+          }),
+        ),
       );
     }
     case 'prune': {

@@ -1,6 +1,7 @@
 import { applyEvent, bootstrapCluster } from './apply-event.ts';
 import { describeEvent, type HistoryEvent } from './events.ts';
 import { expectRecovered } from './oracle/compare-with-model.ts';
+import { expectShortReplay } from './oracle/short-replay.ts';
 import { seedEntropy } from './runtime/replace-globals.ts';
 import { scheduler } from './runtime/scheduler.ts';
 import { clearCachedResults } from './runtime/speed-ups.ts';
@@ -25,6 +26,7 @@ export async function runHistory(seed: number, events: readonly HistoryEvent[]):
       await apply({ type: 'compare with model', store, seed });
     await endFaults(world, apply);
     await expectRecovered(world);
+    if (world.minReplayLimitBytes !== undefined) await expectShortReplay(world, apply);
   };
   await scheduler
     .run(run())

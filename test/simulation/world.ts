@@ -21,6 +21,9 @@ import { scheduler } from './runtime/scheduler.ts';
 
 export const CLUSTER_NAME = 'prod';
 
+/** Histories from this seed on also exercise what was added after the earlier seeds had been recorded. */
+export const FIRST_EXTENDED_SEED = 5_000_000;
+
 export type StoreName = 'primary' | 'copy' | 'reencrypted';
 
 /** A way in which the product broke a promise. Violations of the same rule count as the same fault while a history is shrunk. */
@@ -69,6 +72,8 @@ export interface Follower {
 
 export class World {
   readonly random: Random;
+  /** In an extended history, about eight revisions exceed the replay limit. */
+  readonly minReplayLimitBytes: number | undefined;
   readonly etcd = new EtcdModel(0xa1);
   readonly otherEtcd = new EtcdModel(0xb1);
   readonly stores: Readonly<Record<StoreName, SimulatedStore>>;
@@ -90,6 +95,7 @@ export class World {
 
   constructor(seed: number) {
     this.random = new Random(`world ${seed}`);
+    this.minReplayLimitBytes = seed >= FIRST_EXTENDED_SEED ? 4000 : undefined;
     const keys = new Keys(createMasterBundle());
     this.stores = {
       primary: new SimulatedStore('primary', keys),

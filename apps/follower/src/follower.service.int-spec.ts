@@ -17,6 +17,7 @@ import {
 import {
   clusterByName,
   generateIdentity,
+  isExtraBase,
   listSegments,
   listSnapshots,
   writeIdentityFile,
@@ -95,7 +96,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
 
   /** Stands in for the API and the snapshot worker. */
   function takeRequests(): typeof requests {
-    return openWorker(boot.redis, REQUESTS_QUEUE, async ({ data: { request, cluster } }) => {
+    return openWorker(boot.redis, REQUESTS_QUEUE, async ({ data: { request, cluster, labels } }) => {
       const place = { cluster, store: 'main', backup: request };
       await writeRequestState(boot.redis, {
         ...place,
@@ -110,6 +111,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
         store: made.store,
         ring: made.ring,
         cluster,
+        labels,
         connection: { endpoints: etcd.endpoints },
       });
       await emitOutcome(boot.redis, request, {
@@ -235,5 +237,17 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     expect(await events('cluster.mass-deletion')).toMatchObject([
       { cluster: 'prod', store: 'main', revisionBefore: Number(revisionBefore) },
     ]);
+  });
+
+  it('requests an extra base snapshot when the change log has grown', async () => {
+    start();
+    const hasExtraBase = async (): Promise<boolean> =>
+      (await listSnapshots([clusterByName(made.store, made.ring, 'prod')])).snapshots.some(({ summary }) =>
+        isExtraBase(summary),
+      );
+    expect(await hasExtraBase()).toBe(false);
+    for (let megabytes = 0; megabytes < 20; megabytes++)
+      await reached(await writer.put('large', 'x'.repeat(1e6)));
+    await until(hasExtraBase);
   });
 });

@@ -1,5 +1,6 @@
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { jest } from '@jest/globals';
 import { importFile } from '@etcd-kloset/backup';
 import { replayChangeLog, verifyChangeLog, verifyReplayAgainstRecordedHashes } from '@etcd-kloset/change-log';
 import { putSegment, readSegmentsAfter, type RecordedHash } from '@etcd-kloset/kloset';
@@ -13,7 +14,12 @@ import {
   type TestStore,
   type Write,
 } from '@etcd-kloset/snapshot-io/testing';
-import { openSnapshot } from '@etcd-kloset/restore';
+import {
+  deriveSnapshotAtRevision,
+  openSnapshot,
+  prepareRowsAndLeases,
+  restoreToFile,
+} from '@etcd-kloset/restore';
 
 const ETCD = 'cdf818194e3a8c32';
 const BASE = 30;
@@ -94,6 +100,39 @@ describe("verifying the change log against etcd's hashes", () => {
     const mismatch = { status: 'mismatch', verifiedUpTo: BASE };
     for (const revision of [35, 40]) expect(await verifyAt(revision)).toMatchObject(mismatch);
     expect(await verifyChangeLog(snapshot, await readSegments(), {})).toMatchObject(mismatch);
+  });
+
+  it.each([
+    ['verified', WRITES, [hashAt(50)]],
+    ['mismatch', FORGED, [hashAt(50)]],
+    ['unverified', WRITES, []],
+  ])(
+    'restores the same file whether or not the verification shares its pass (%s)',
+    async (status, writes, hashes) => {
+      await put(BASE, 40, [], writes);
+      await put(40, 60, hashes, writes);
+      const state = await deriveSnapshotAtRevision(snapshot, 35);
+      const prepared = await prepareRowsAndLeases(state);
+      expect(prepared.verification.status).toBe(status);
+      const shared = await restoreToFile(prepared.snapshot, path.join(test.folder, 'shared.db'));
+      const separate = await restoreToFile(state, path.join(test.folder, 'separate.db'));
+      expect(shared.sha256).toBe(separate.sha256);
+    },
+  );
+
+  it('reads the rows of each segment and each table once for a verified restore', async () => {
+    await put(BASE, 40, []);
+    await put(40, 60, [hashAt(50)]);
+    const segments = await readSegments();
+    const get = jest.spyOn(snapshot.cluster.store.storage, 'get');
+    const prepared = await prepareRowsAndLeases(await deriveSnapshotAtRevision(snapshot, 35));
+    await restoreToFile({ ...prepared.snapshot, verify: undefined }, path.join(test.folder, 'restored.db'));
+    const reads = get.mock.calls.map(([name, range]) => `${path.basename(name)} ${range?.offset ?? 0}`);
+    const expected = [
+      ...segments.map(({ rows }) => `${rows.object} ${rows.offset}`),
+      ...snapshot.map.tables.map(({ digest }) => `${digest} 0`),
+    ];
+    expect(reads.filter((read) => expected.includes(read)).sort()).toEqual(expected.sort());
   });
 
   it('names the member that disagrees, and the last revision on which all members agreed', async () => {

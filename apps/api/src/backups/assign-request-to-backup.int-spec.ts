@@ -6,6 +6,7 @@ import {
   requestCancel,
   type RequestJob,
 } from '@etcd-kloset/jobs/internal';
+import { EXTRA_BASE_LABELS } from '@etcd-kloset/kloset';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type Job, Worker } from 'bullmq';
 import { type JobView } from '../contract/routes/backups.ts';
@@ -79,6 +80,17 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
       requestedBy: 'alice',
       alsoRequestedBy: ['shop'],
     });
+  });
+
+  it('does not turn a scheduled backup into an extra base snapshot, in either order', async () => {
+    const requests = [{ trigger: 'schedule' }, { labels: EXTRA_BASE_LABELS }] as const;
+    for (const [first, second] of [requests, requests.toReversed()]) {
+      await ask(first);
+      expect(await ask(second)).toMatchObject({ joined: true });
+      const job = await take();
+      expect(job!.data.labels).toBeUndefined();
+      await finish(job);
+    }
   });
 
   it('gets a backup of its own when its labels conflict, up to a limit that does not stop schedules', async () => {
