@@ -246,8 +246,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
         isExtraBase(summary),
       );
     expect(await hasExtraBase()).toBe(false);
-    for (let megabytes = 0; megabytes < 20; megabytes++)
-      await reached(await writer.put('large', 'x'.repeat(1e6)));
+    for (let megabytes = 0; megabytes < 20; megabytes++) await writer.put('large', 'x'.repeat(1e6));
     await until(hasExtraBase);
   });
 });

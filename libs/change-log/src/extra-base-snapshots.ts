@@ -33,7 +33,7 @@ export class ExtraBaseSnapshots {
   #running: Promise<void> | undefined;
   readonly #fail: (error: unknown) => void;
 
-  /** @param fail receives unexpected errors */
+  /** @param fail receives the errors that must end the follower */
   constructor(options: FollowOptions, fail: (error: unknown) => void) {
     this.#options = options;
     this.#fail = fail;
@@ -75,7 +75,7 @@ export class ExtraBaseSnapshots {
         storedBytes + Math.max(step, isTooLong ? limit : limit - bytes) + Math.random() * step;
     } catch (error) {
       if (this.#options.signal.aborted) return;
-      if (!isKlosetError(error)) throw error;
+      if (!isKlosetError(error) || error.code === 'key.ended') throw error;
       this.#notBefore = performance.now() + minIntervalMs;
       warn?.(
         `no extra base snapshot was taken, so point-in-time restores may be slower: ${describeError(error)}`,

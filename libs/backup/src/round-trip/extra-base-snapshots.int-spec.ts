@@ -6,6 +6,7 @@ import {
   EXTRA_BASE_LABELS,
   KlosetStoreError,
   listSnapshots,
+  readSegmentsAfter,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
@@ -22,15 +23,15 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
   let writer: EtcdClient;
   let test: TestStore;
   let stop: () => Promise<void>;
-  let storedRevision: number;
+  let first: SnapshotSummary;
   let warnings: string[];
 
   beforeEach(async () => {
     [etcd, test] = await Promise.all([EtcdCluster.start(), makeTestStore()]);
     writer = await etcd.client();
-    [storedRevision, warnings] = [0, []];
+    warnings = [];
     await writer.put('first', '1');
-    await backUp({ isFollowed: true });
+    first = await backUp({ isFollowed: true });
   });
   afterEach(async () => {
     await stop();
@@ -55,7 +56,6 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
       extraBases: { take, minReplayLimitBytes: LIMIT_BYTES },
       everyMs: 20,
       signal: stopping.signal,
-      onStored: ({ revision }) => (storedRevision = revision),
       warn: (sentence) => warnings.push(sentence),
     });
     stop = () => {
@@ -68,7 +68,8 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
   async function writeAndWaitUntilStored(count: number): Promise<void> {
     for (let index = 0; index < count; index++) {
       const revision = Number(await writer.put('key', VALUE));
-      while (storedRevision < revision) await sleep(10);
+      while (!(await readSegmentsAfter(test.cluster, first)).some(({ to }) => to >= revision))
+        await sleep(20);
     }
   }
 
@@ -83,10 +84,8 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     while (take.mock.results.length === 0) await sleep(10);
     await take.mock.results[0]!.value;
     await writeAndWaitUntilStored(20);
-    const [first, ...extras] = (await listSnapshots([test.cluster])).snapshots.map(({ summary }) => summary);
-    expect(extras).toMatchObject([
-      { labels: EXTRA_BASE_LABELS, proof: 'proven', basis: { full: first!.id } },
-    ]);
+    const [, ...extras] = (await listSnapshots([test.cluster])).snapshots.map(({ summary }) => summary);
+    expect(extras).toMatchObject([{ labels: EXTRA_BASE_LABELS, proof: 'proven', basis: { full: first.id } }]);
     expect(take).toHaveBeenCalledTimes(1);
   });
 
