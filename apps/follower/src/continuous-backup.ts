@@ -38,6 +38,7 @@ type Limiter = ReturnType<typeof createLimiter>;
 export interface SharedLimits {
   readonly room: SharedMemoryBudget;
   readonly backupLimiter: Limiter;
+  readonly extraBaseLimiter: Limiter;
   /** One limiter per store, so that an unresponsive store does not block the others. */
   readonly resumeLimiters: Readonly<Record<string, Limiter>>;
 }
@@ -55,7 +56,7 @@ const REDIS_PAUSE_MS = 5_000;
 export function startContinuousBackup(
   boot: Boot,
   cluster: RegisteredCluster,
-  { room, backupLimiter, resumeLimiters }: SharedLimits,
+  { room, backupLimiter, extraBaseLimiter, resumeLimiters }: SharedLimits,
 ): Background {
   const { config, fastRedis, log, metrics, redis, registry, stores } = boot;
   const { name, store } = cluster;
@@ -126,6 +127,7 @@ export function startContinuousBackup(
       extraBases: {
         take: (stopSignal) =>
           requestBackupAndWait(boot, name, withClusterInStore, stopSignal, EXTRA_BASE_LABELS),
+        limitConcurrency: extraBaseLimiter,
       },
       everyMs: cluster.followSeconds! * 1000,
       limitConcurrency: resumeLimiters[store],

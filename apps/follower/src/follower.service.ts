@@ -39,6 +39,8 @@ const SHARE_OF_MEMORY = 0.25;
 const RESUME_LOOKUPS_AT_ONCE = 4;
 /** Limits concurrent base backups, because waiting for one reads the whole event stream. */
 const BACKUPS_AT_ONCE = 8;
+/** Extra base snapshots are not urgent, so they must not fill the queue that scheduled backups wait in. */
+const EXTRA_BASES_AT_ONCE = 2;
 
 interface RunningCluster {
   readonly cluster: RegisteredCluster;
@@ -68,6 +70,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     this.#sharing = {
       room: new SharedMemoryBudget(SHARE_OF_MEMORY * memoryLimit()),
       backupLimiter: createLimiter(BACKUPS_AT_ONCE),
+      extraBaseLimiter: createLimiter(EXTRA_BASES_AT_ONCE),
       resumeLimiters: Object.fromEntries(
         boot.stores.names.map((name) => [name, createLimiter(RESUME_LOOKUPS_AT_ONCE)]),
       ),

@@ -10,6 +10,7 @@ import {
   createCredentialRing,
   ensureClusterConfigObject,
   changeLogObjectName,
+  EXTRA_BASE_LABELS,
   type SegmentDescription,
   issueWriterCredential,
   listClusterObjects,
@@ -148,6 +149,13 @@ describe('the state of a cluster', () => {
       bytes: (await listClusterObjects(cluster)).bytes,
     });
     expect(await state(2)).toMatchObject({ state: 'too-old' });
+  });
+
+  it("does not let the follower's extra base snapshots hide that scheduled backups have stopped", async () => {
+    const extra = await put(1, 'proven', 'cluster', { labels: EXTRA_BASE_LABELS });
+    expect(await state(2)).toMatchObject({ state: 'ok' });
+    await put(3);
+    expect(await state(2)).toMatchObject({ newestProven: extra.id, ageMs: 3 * HOUR, state: 'too-old' });
   });
 
   it('counts an import towards the RPO, without calling it verified', async () => {

@@ -7,6 +7,7 @@ import {
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findLatestIntact,
   hasHostFiles,
+  isExtraBase,
   ignoreObjectError,
   listClusterObjects,
   type Marker,
@@ -47,7 +48,7 @@ export interface StoredEvidence {
   readonly newest: SnapshotSummary | undefined;
   /** The newest verified snapshot whose objects all exist. Only a check shows whether they are intact. */
   readonly newestProven: SnapshotSummary | undefined;
-  /** The same for the snapshots that count towards the RPO, which include imports. */
+  /** The same for the snapshots that count towards the RPO, which include imports. An extra base snapshot counts only if no other does. */
   readonly restorable: SnapshotSummary | undefined;
   /** Newer verified snapshots that cannot be restored, newest first. */
   readonly incomplete: readonly IncompleteSnapshot[];
@@ -86,10 +87,20 @@ export async function readStoredEvidence(
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listClusterObjects(cluster);
   const complete = await findNewestRestorable(cluster, listing, counting);
+  // The follower's snapshots must not hide that the scheduled backups have stopped.
+  const scheduled =
+    complete.restorable && isExtraBase(complete.restorable)
+      ? await findNewestRestorable(
+          cluster,
+          listing,
+          counting.filter((each) => !isExtraBase(each)),
+        )
+      : complete;
   const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
   const newest = intact.at(-1);
   return {
     ...complete,
+    restorable: scheduled.restorable ?? complete.restorable,
     newest,
     endedKeys: revoked,
     unreadable,

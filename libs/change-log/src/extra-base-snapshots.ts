@@ -15,12 +15,18 @@ import {
   readSegmentsAfter,
   type SegmentDescription,
 } from '@etcd-kloset/kloset';
+import { unlessAborted } from '@etcd-kloset/timing';
 import { type FollowOptions } from './follow-options.ts';
 
 /** A snapshot of Kubernetes holds up to ten minutes of history, so more frequent ones would overlap. */
 const MIN_INTERVAL_MS = 10 * 60_000;
 /** The follower looks at the store again after at least this share of the limit. It also delays each look by up to this share at random, so that two followers rarely take a snapshot together. */
 const STEP_SHARE = 1 / 20;
+
+interface ReplaySize {
+  readonly bytes: number;
+  readonly limit: number;
+}
 
 export class ExtraBaseSnapshots {
   readonly #options: FollowOptions;
@@ -58,21 +64,28 @@ export class ExtraBaseSnapshots {
   async #takeIfNeeded(etcdCluster: string): Promise<void> {
     const { extraBases, inStore, limitConcurrency = (work) => work(), note, warn, signal } = this.#options;
     if (extraBases === undefined || signal.aborted) return;
-    const { minIntervalMs = MIN_INTERVAL_MS } = extraBases;
+    const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
     const storedBytes = this.#storedBytes;
+    const measure = (): Promise<ReplaySize> =>
+      limitConcurrency(() => inStore((cluster) => this.#measureNewestReplay(cluster, etcdCluster)));
+    const takeIfTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
+      if (size.bytes <= size.limit) return size;
+      note?.('taking an extra base snapshot, so that restores replay less of the change log');
+      await extraBases.take(signal);
+      this.#notBefore = performance.now() + minIntervalMs;
+      return { ...size, bytes: 0 };
+    };
     try {
-      const { bytes, limit } = await limitConcurrency(() =>
-        inStore((cluster) => this.#measureNewestReplay(cluster, etcdCluster)),
-      );
-      const isTooLong = bytes > limit;
-      if (isTooLong) {
-        note?.('taking an extra base snapshot, so that restores replay less of the change log');
-        await extraBases.take(signal);
-        this.#notBefore = performance.now() + minIntervalMs;
-      }
+      const size = await measure();
+      // Another snapshot may have been stored by the time that this cluster's turn comes.
+      const { bytes, limit } = await (limitSnapshots === undefined || size.bytes <= size.limit
+        ? takeIfTooLong(size)
+        : unlessAborted(
+            limitSnapshots(() => measure().then(takeIfTooLong)),
+            signal,
+          ));
       const step = limit * STEP_SHARE;
-      this.#nextCheckAtBytes =
-        storedBytes + Math.max(step, isTooLong ? limit : limit - bytes) + Math.random() * step;
+      this.#nextCheckAtBytes = storedBytes + Math.max(step, limit - bytes) + Math.random() * step;
     } catch (error) {
       if (this.#options.signal.aborted) return;
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
@@ -83,10 +96,7 @@ export class ExtraBaseSnapshots {
     }
   }
 
-  async #measureNewestReplay(
-    cluster: Cluster,
-    etcdCluster: string,
-  ): Promise<{ readonly bytes: number; readonly limit: number }> {
+  async #measureNewestReplay(cluster: Cluster, etcdCluster: string): Promise<ReplaySize> {
     const { signal } = this.#options;
     signal.throwIfAborted();
     const base = await findNewestSnapshot(cluster, ({ etcd }) => etcd.clusterId === etcdCluster);

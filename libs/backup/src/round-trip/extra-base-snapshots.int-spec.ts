@@ -11,6 +11,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
+import { createLimiter } from '@etcd-kloset/timing';
 import { backupCluster } from '../backup.ts';
 import { type BackupOptions } from '../draft-snapshot.ts';
 
@@ -47,13 +48,16 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
   const takeExtraBase = (signal: AbortSignal): Promise<SnapshotSummary> =>
     backUp({ labels: EXTRA_BASE_LABELS, fullEveryMs: EXTRA_BASE_FULL_EVERY_MS, signal });
 
-  function follow(take: (signal: AbortSignal) => Promise<unknown>): void {
+  function follow(
+    take: (signal: AbortSignal) => Promise<unknown>,
+    limitConcurrency?: ReturnType<typeof createLimiter>,
+  ): void {
     const stopping = new AbortController();
     const ended = followCluster({
       inStore: (work) => work(test.cluster),
       connection: { endpoints: etcd.endpoints },
       backUp: () => backUp({}),
-      extraBases: { take, minReplayLimitBytes: LIMIT_BYTES },
+      extraBases: { take, limitConcurrency, minReplayLimitBytes: LIMIT_BYTES },
       everyMs: 20,
       signal: stopping.signal,
       warn: (sentence) => warnings.push(sentence),
@@ -97,6 +101,19 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
       await backUp({ isFollowed: true });
     }
     expect(take).not.toHaveBeenCalled();
+  });
+
+  it('wait for the snapshots of other clusters, and are skipped if a backup was taken meanwhile', async () => {
+    const [limiter, otherCluster] = [createLimiter(1), Promise.withResolvers<undefined>()];
+    void limiter(() => otherCluster.promise);
+    const [take, limit] = [jest.fn(takeExtraBase), jest.fn(limiter)];
+    follow(take, limit as typeof limiter);
+    while (limit.mock.calls.length === 0) await writeAndWaitUntilStored(1);
+    await backUp({ isFollowed: true });
+    otherCluster.resolve(undefined);
+    await limit.mock.results[0]!.value;
+    expect(take).not.toHaveBeenCalled();
+    while (take.mock.calls.length === 0) await writeAndWaitUntilStored(1);
   });
 
   it('do not stop continuous backup when they hang or fail', async () => {

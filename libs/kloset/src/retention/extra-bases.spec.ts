@@ -111,6 +111,13 @@ describe('extra base snapshots', () => {
     expect(await listKept({ rules: { daily: 3 } })).toEqual([scheduled, extras[2], extras[4]]);
   });
 
+  it('do not replace the last scheduled snapshot, however old it is', async () => {
+    const scheduled = await backUp(72 * 60);
+    await backUp(72 * 60, EXTRA);
+    const extra = await backUp(30, EXTRA);
+    expect(await listKept({ rules: { within: '1d' } })).toEqual([scheduled, extra]);
+  });
+
   it('do not hide a loss of keys by splitting it', async () => {
     const withKeys = (keys: number) => ({ kubernetes: { keys, encrypted: [] } });
     await backUp(30, withKeys(1000));

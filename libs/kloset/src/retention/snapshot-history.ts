@@ -1,5 +1,6 @@
 /* Reads the snapshots of a cluster together with the markers that retention and prune must respect. */
 import { mapConcurrently } from '@etcd-kloset/timing';
+import { isExtraBase } from '../change-log/replay-limit.ts';
 import { isObjectError } from '../errors.ts';
 import { isBackdatedId } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
@@ -128,6 +129,8 @@ export async function findAlwaysKept(
   );
   add(latest?.id, 'newest');
   add(present.findLast(({ worth }) => worth === 2)?.id, 'newest-proven');
+  // `status` judges the backup schedule by this snapshot.
+  add(present.findLast(({ worth, summary }) => worth === 2 && !isExtraBase(summary))?.id, 'newest-proven');
   return always;
 }
 
