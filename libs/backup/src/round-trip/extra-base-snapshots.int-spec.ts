@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { followCluster } from '@etcd-kloset/change-log';
 import {
@@ -11,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { createLimiter } from '@etcd-kloset/timing';
+import { createLimiter, pollUntil } from '@etcd-kloset/timing';
 import { backupCluster } from '../backup.ts';
 import { type BackupOptions } from '../draft-snapshot.ts';
 
@@ -72,8 +71,9 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
   async function writeAndWaitUntilStored(count: number): Promise<void> {
     for (let index = 0; index < count; index++) {
       const revision = Number(await writer.put('key', VALUE));
-      while (!(await readSegmentsAfter(test.cluster, first)).some(({ to }) => to >= revision))
-        await sleep(20);
+      await pollUntil(async () =>
+        (await readSegmentsAfter(test.cluster, first)).some(({ to }) => to >= revision),
+      );
     }
   }
 
@@ -85,7 +85,7 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     expect(take).not.toHaveBeenCalled();
     follow(take);
     await writeAndWaitUntilStored(5);
-    while (take.mock.results.length === 0) await sleep(10);
+    await pollUntil(() => take.mock.results.length > 0);
     await take.mock.results[0]!.value;
     await writeAndWaitUntilStored(20);
     const [, ...extras] = (await listSnapshots([test.cluster])).snapshots.map(({ summary }) => summary);
