@@ -14,7 +14,7 @@ export async function expectShortReplay(
   const readFacts = (): StoreFacts => new StoreFacts(world, world.stores.primary);
   if (readFacts().hasForeignBackup || readFacts().hasDataLoss) return;
   const start = world.etcd.disk.state.revision;
-  await apply({ type: 'write', count: WRITES, everySeconds: 5, seed: 2 });
+  await apply({ type: 'write', count: WRITES, everySeconds: 4, seed: 2 });
   await apply({ type: 'forget', store: 'primary', last: 1, inBackground: false });
   const { era } = world.etcd.period;
   const revisions = readFacts()
