@@ -347,11 +347,13 @@ class Cluster:
     def followed(self):
         """Returns each segment's head and rows by segment id, including merged segments."""
         stretches = {}
-        for file in sorted(self.folder.iterdir()):
+        recent = sorted(self.folder.glob("0-recent/*/[0-9]*"))
+        for file in sorted(each for each in self.folder.iterdir() if each.is_file()) + recent:
             data = file.read_bytes()
             require(sha256(data[:-32]) == data[-32:], f"followed/{file.name} is damaged")
             read = self.joined if file.name.endswith("-joined") else self.single
-            for id, epoch, head, chunk in read(Reader(data[:-32]), file.name):
+            name = file.name if file.parent == self.folder else file.name[len("0000-") :]
+            for id, epoch, head, chunk in read(Reader(data[:-32]), name):
                 told = json.loads(self.metadata(head, "followed", id, epoch))
                 require(sha256(chunk).hex() == told["chunk"], f"followed/{file.name} has other rows than it says")
                 kind, index, values, _ = self.opened_chunk(chunk)

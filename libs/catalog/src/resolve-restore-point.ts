@@ -10,6 +10,7 @@
 import { findDataLoss } from '@etcd-kloset/change-log';
 import {
   type Cluster,
+  confirmIndexedSummary,
   findSnapshot,
   ignoreObjectError,
   type KeyRing,
@@ -18,6 +19,7 @@ import {
   requireCluster,
   type SnapshotSummary,
   type Store,
+  withReadMemo,
 } from '@etcd-kloset/kloset';
 import { describeSnapshotOrigin, findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
 import { resolveNewestWrite } from './resolve-newest-write.ts';
@@ -77,6 +79,18 @@ export async function resolveRestorePoint(
   opened: Opened,
   request: RestorePointRequest,
   signal?: AbortSignal,
+): Promise<RestorePoint> {
+  const remembering = { ...opened, store: withReadMemo(opened.store) };
+  const point = await resolveOnce(remembering, request, signal);
+  return (await confirmIndexedSummary(point.cluster, point.snapshot))
+    ? point
+    : resolveOnce(remembering, request, signal);
+}
+
+async function resolveOnce(
+  opened: Opened,
+  request: RestorePointRequest,
+  signal: AbortSignal | undefined,
 ): Promise<RestorePoint> {
   const { reference, revision, time } = request;
   const { cluster, id, doubt, content } = await findNamedSnapshot(

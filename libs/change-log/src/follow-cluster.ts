@@ -9,7 +9,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, findNewestSnapshot, putSegment, recheckEpochBeforeCommit } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  findNewestSnapshot,
+  recheckEpochBeforeCommit,
+  SegmentWriter,
+} from '@etcd-kloset/kloset';
 import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import { type FollowerState } from './chain-keeper.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
@@ -21,6 +26,8 @@ import { StoredTimes } from './stored-until-tracker.ts';
 
 /** How often the writer checks that its key is still valid. */
 const STORE_CHECK_MS = 10 * 60_000;
+/** Longer intervals need no roll-ups, and keep the layout that earlier releases read. No command accepts a shorter one. */
+const ROLLED_UP_INTERVALS_MS = { from: 1000, below: 10_000 };
 const PROGRESS_NOTE_MS = 60 * 60_000;
 
 /**
@@ -62,13 +69,34 @@ async function storeSegments(
   { pending, times, clock }: FollowerState,
   extraBases: ExtraBaseSnapshots,
   ended: AbortSignal,
-  { inStore, everyMs, firstIntervalMs = everyMs, note, warn, onPut }: FollowOptions,
+  {
+    inStore,
+    everyMs,
+    firstIntervalMs = everyMs,
+    note,
+    warn,
+    onPut,
+    memoryBudget,
+    limitConcurrency,
+  }: FollowOptions,
 ): Promise<void> {
   const begun = new Date();
   let [checkedAt, notedAt] = [Date.now(), Date.now()];
   let isUnavailable = false;
   let stored: number | undefined;
   let prefixes: string[] | undefined;
+  const batch = { wake: () => undefined };
+  const writer = new SegmentWriter({
+    rollsUp: everyMs >= ROLLED_UP_INTERVALS_MS.from && everyMs < ROLLED_UP_INTERVALS_MS.below,
+    holdMemory: (bytes) => {
+      if (!ended.aborted) memoryBudget?.setUsage(batch, bytes);
+      return memoryBudget?.isFull(bytes) === true;
+    },
+    onPut: (cluster, id, description) => onPut?.(cluster, id, description?.activity),
+    limitConcurrency,
+    warn,
+  });
+  ended.addEventListener('abort', () => memoryBudget?.leave(batch));
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (let next = pending.oldestReadySegment(); next !== undefined; next = pending.oldestReadySegment()) {
       if ((await next.timeline) !== undefined) prefixes ??= await readKubernetesPrefixes(cluster);
@@ -83,9 +111,7 @@ async function storeSegments(
           await recheckEpochBeforeCommit(cluster, { begun, now: new Date(), warn: (each) => warn?.(each) });
           checkedAt = Date.now();
         }
-        const id = await putSegment(cluster, description, rows, receivedAt);
-        next.chain.previous = id;
-        onPut?.(cluster, id, description.activity);
+        next.chain.previous = await writer.put(cluster, { description, rows }, receivedAt);
         extraBases.recordSegment(description, rows.bytes.length);
         stored = description.to;
         times.recordStoredRevision(stored);
@@ -109,6 +135,7 @@ async function storeSegments(
           await storeReadySegments(cluster);
           await pending.waitUntilDue(everyMs, ended);
         }
+        await writer.close(cluster);
       });
     } catch (error) {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;

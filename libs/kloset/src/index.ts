@@ -45,6 +45,7 @@ export {
   changeLogObjectName,
   hourOfId,
   isJoinedId,
+  segmentIdOf,
   idBetween,
   isBackdatedId,
   KEYS_PREFIX,
@@ -161,14 +162,25 @@ export {
   recheckEpochBeforeCommit,
 } from './key-management/epoch-checks.ts';
 export { rotateKeys } from './key-management/key-rotation.ts';
-export { type Segment, hashOfRow, openSegment, putSegment, putRetraction } from './change-log/segment.ts';
+export {
+  type Segment,
+  type StoredSegment,
+  hashOfRow,
+  openSegment,
+  putSegment,
+  putRetraction,
+} from './change-log/segment.ts';
+export { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './change-log/list-change-log.ts';
+export { selectCurrentIndexes } from './change-log/header-index.ts';
+export { indexAllPeriods } from './change-log/update-header-indexes.ts';
+export { SegmentWriter } from './change-log/segment-writer.ts';
+export { confirmIndexedSummary } from './snapshots/indexed-summaries.ts';
+export { withReadMemo } from './store/read-memo.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
-export { type StoredSegment, readSegmentHeaders, readHeadersOfObject } from './change-log/segment-headers.ts';
+export { readSegmentHeaders, readHeadersOfObject } from './change-log/segment-headers.ts';
 export {
   listClustersWithChangeLog,
-  type ListedSegment,
   listSegments,
-  listSegmentObjects,
   readEncryptedSegment,
   wouldBeIgnored,
   listSegmentsInObject,

@@ -1,11 +1,15 @@
 import { plural } from '@etcd-kloset/errors';
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import {
+  ignoreObjectError,
   isObjectError,
   changeLogObjectName,
   hourOfId,
   isBackdatedId,
   isJoinedId,
+  listHeaderIndexes,
+  segmentIdOf,
+  selectCurrentIndexes,
   KEEP_FOLLOWED_MS,
   KlosetStoreError,
   type ListedSegment,
@@ -39,6 +43,8 @@ interface CopiedCluster {
   readonly cluster: string;
   readonly snapshots: readonly string[];
 }
+
+type Place = Parameters<typeof listSegmentsInObject>[0];
 
 /** An object counts from when its upload has finished. */
 const UPLOAD_MS = 60_000;
@@ -92,7 +98,7 @@ export async function copyChangeLog(
     );
     if (wanted.length === 0) return done;
     const targetSegments = await listSegmentObjects(target);
-    const names = new Set(targetSegments.map(({ id }) => id));
+    const names = new Set(targetSegments.flatMap(({ id }) => [id, segmentIdOf(id)]));
     const lacking = wanted.filter(({ id }) => !names.has(id));
     if (lacking.length > 0) epochs = await readEpochStarts(source.store);
     await forEachConcurrently(
@@ -106,10 +112,11 @@ export async function copyChangeLog(
       ...(await listMergedSegmentIds(source, carried, single)),
     ]);
     await forEachConcurrently(
-      single.filter(({ id }) => !known.has(id)),
+      single.filter(({ id }) => !known.has(segmentIdOf(id))),
       LIMITS,
       copyObject,
     );
+    if (!dryRun) await copyHeaderIndexes(source, target, since.id);
     // An object that was signed again has a newer twin, which the target has.
     const usable = new Set(
       await listMergedSegmentIds(
@@ -137,6 +144,25 @@ export async function copyChangeLog(
   return done;
 }
 
+/** An index only saves requests, so one that is unreadable or that the target would ignore is left out without a warning. */
+async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number): Promise<void> {
+  const current = selectCurrentIndexes(await listHeaderIndexes(source, sinceMs));
+  if (current.length === 0) return;
+  const existing = new Set((await listHeaderIndexes(target, sinceMs)).map(({ id }) => id));
+  const epochs = await readEpochStarts(source.store);
+  await forEachConcurrently(
+    current.filter(({ id }) => !existing.has(id)),
+    LIMITS,
+    async ({ id }) => {
+      const bytes = await ignoreObjectError(readEncryptedSegment(source, id));
+      const arrival =
+        epochs.length === 0 ? new Date(0) : new Date(+(await target.store.storage.now()) + UPLOAD_MS);
+      if (bytes !== undefined && !wouldBeIgnored(id, bytes, epochs, arrival))
+        await putObject(target.store, changeLogObjectName(target.id, id), bytes);
+    },
+  );
+}
+
 /** The announcements are not verified here. A forged one can only keep objects from being copied, which is reported. */
 async function readEpochStarts(store: Store): Promise<{ epoch: number; created: string }[]> {
   const announced: number[] = [];
@@ -153,7 +179,7 @@ async function readEpochStarts(store: Store): Promise<{ epoch: number; created: 
 
 /** Lists the ids of the segments inside merged objects, for the hours that `others` cover. */
 async function listMergedSegmentIds(
-  place: Parameters<typeof listSegmentsInObject>[0],
+  place: Place,
   objects: readonly ListedSegment[],
   others: readonly ListedSegment[],
 ): Promise<readonly string[]> {

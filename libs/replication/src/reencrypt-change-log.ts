@@ -2,11 +2,13 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import {
   chunkName,
   type Cluster,
+  isJoinedId,
   isObjectError,
   type DecodedRows,
   decodeRowsPayload,
   type StoredSegment,
   readSegmentHeaders,
+  indexAllPeriods,
   listSegments,
   openChunk,
   putSegment,
@@ -43,10 +45,15 @@ export async function reencryptChangeLog(
   try {
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
     await forEachConcurrently(
-      readSegmentHeaders(source, new Date(since.id), signal, ({ id, reason }) =>
-        warn?.(
-          `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
-        ),
+      readSegmentHeaders(
+        source,
+        new Date(since.id),
+        signal,
+        ({ id, reason }) =>
+          warn?.(
+            `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
+          ),
+        'objects',
       ),
       LIMITS,
       async (head) => {
@@ -57,12 +64,20 @@ export async function reencryptChangeLog(
           return;
         }
         if (!dryRun)
-          await putSegment(target, head, decryptSegmentRows(source, head, chunk), timeOfId(head.id), head.id);
+          await putSegment(
+            target,
+            head,
+            decryptSegmentRows(source, head, chunk),
+            timeOfId(head.id),
+            isJoinedId(head.rows.object) ? head.id : head.rows.object,
+          );
         done.objects++;
         done.bytes += chunk.length;
         if (!dryRun) onCopied?.(chunk.length);
       },
     );
+    if (!dryRun && done.objects > 0)
+      await indexAllPeriods(target, +(await target.store.storage.now()), signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);

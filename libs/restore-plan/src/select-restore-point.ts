@@ -16,6 +16,7 @@ import {
   readSegmentsAfter,
   readSummary,
   type Store,
+  withReadMemo,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
@@ -71,11 +72,12 @@ export interface SelectedPoint {
  * @throws SnapshotOperationError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason
  */
 export async function selectRestorePoint(
-  openedStore: { readonly store: Store; readonly ring: KeyRing },
+  { store, ring }: { readonly store: Store; readonly ring: KeyRing },
   request: RestoreRequest,
   signal?: AbortSignal,
 ): Promise<SelectedPoint> {
   const { reference, cluster, time } = request;
+  const openedStore = { store: withReadMemo(store), ring };
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? request.revision) !== undefined;
   const resolved =

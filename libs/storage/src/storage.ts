@@ -69,6 +69,9 @@ export interface Storage {
   /** Deletes an object durably. Deleting a missing object succeeds. */
   delete(name: string, options?: RequestOptions): Promise<void>;
 
+  /** Removes the folder of a prefix if it is empty. Only file systems keep empty folders. */
+  readonly removeEmptyFolder?: ((prefix: string, options?: RequestOptions) => Promise<void>) | undefined;
+
   /** Returns the time on the store's clock, to detect clock skew. It may need write permission. */
   now(): Promise<Date>;
 

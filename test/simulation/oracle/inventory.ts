@@ -79,7 +79,7 @@ export class Inventory {
       });
     } else if (name.endsWith('-joined')) {
       this.#placements.set(object, readJoinedDirectory(bytes));
-    } else if (name.startsWith('followed/')) {
+    } else if (name.startsWith('followed/') && !name.includes('/0-index/')) {
       const segment = openSegment(store.cluster(), id, bytes);
       this.#placements.set(object, [{ id, epoch: segment.epoch, arrivedAt, needs: [] }]);
       const { timeline, seenAt } = segment;

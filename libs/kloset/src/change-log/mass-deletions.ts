@@ -15,6 +15,7 @@ import { listSnapshots } from '../snapshots/snapshots.ts';
 import { findNamespaceDeletions, isIgnoredNamespace } from './namespace-deletions.ts';
 import { readSegmentOutlines } from './segment-header-summaries.ts';
 import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
+import { type StoredSegment } from './segment.ts';
 
 export interface MassDeletionPolicy {
   /** Both thresholds must be reached within five minutes. */
@@ -69,7 +70,8 @@ const BASELINE_MINUTES = 15;
 /** How much of the change log the detection needs before the time of interest. */
 export const MASS_DELETION_LOOKBACK_MS = (WINDOW_MINUTES + BASELINE_MINUTES) * MINUTE_MS;
 
-type Segment = Pick<SegmentDescription, 'etcdCluster' | 'timeline' | 'after' | 'to' | 'activity'>;
+type Segment = Pick<SegmentDescription, 'etcdCluster' | 'timeline' | 'after' | 'to' | 'activity'> &
+  Pick<StoredSegment, 'readActivity'>;
 type Snapshot = Pick<SnapshotSummary, 'time' | 'rows'>;
 
 /** Returns the activity counts of segments. Two followers may store the same revisions, and those are counted once. */
@@ -77,13 +79,13 @@ export function collectActivity(segments: readonly Segment[]): SegmentActivity[]
   const reached = new Map<string, number>();
   return segments
     .toSorted((a, b) => a.after - b.after || b.to - a.to)
-    .flatMap(({ etcdCluster, timeline, after, to, activity = [] }) => {
+    .flatMap(({ etcdCluster, timeline, after, to, activity, readActivity }) => {
       const history = `${etcdCluster} ${timeline}`;
       const covered = reached.get(history) ?? after;
       // A partial overlap is counted in full, because the counts cannot be split by revision.
       if (to <= covered) return [];
       reached.set(history, to);
-      return activity;
+      return activity ?? readActivity?.() ?? [];
     });
 }
 

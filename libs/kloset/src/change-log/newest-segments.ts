@@ -1,10 +1,9 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, newTimestampedId } from '../format/object-names.ts';
 import { isObservation } from './history-evidence.ts';
 import { outlineSegment, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 import { readHeadersOfObject } from './segment-headers.ts';
-import { listSegmentObjects } from './segment-objects.ts';
+import { listSegmentObjects } from './list-change-log.ts';
 
 /** Several followers may store the same revisions, so the newest object alone may not end the change log. */
 const NEWEST_OBJECTS_READ = 3;
@@ -20,10 +19,9 @@ export async function readNewestSegments(
   since: Date,
   signal: AbortSignal | undefined,
 ): Promise<readonly SegmentOutline[]> {
-  const from = new Date(Math.min(since.getTime(), Date.now()) - SKEW_MS);
-  const after = changeLogObjectName(cluster.id, newTimestampedId(from));
+  const sinceMs = Math.min(since.getTime(), Date.now()) - SKEW_MS;
   // Credentials that were issued before continuous backup was set up may not list this prefix.
-  const listed = (await ignoreObjectError(listSegmentObjects(cluster, { after, signal }), signal)) ?? [];
+  const listed = (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs, signal }), signal)) ?? [];
   // A wrong clock makes an id misleading, and a store outage or a copy makes the time of arrival misleading.
   const byArrival = listed.toSorted((a, b) => +a.modified - +b.modified);
   const newest = new Set([...listed.slice(-NEWEST_OBJECTS_READ), ...byArrival.slice(-NEWEST_OBJECTS_READ)]);

@@ -1,6 +1,7 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { checksumLaterRows } from './checkpoints.ts';
-import { readSegmentHeaders, type SkippedObject, type StoredSegment } from './segment-headers.ts';
+import { readSegmentHeaders, type SkippedObject } from './segment-headers.ts';
+import { type StoredSegment } from './segment.ts';
 import { lastReceivedMs, readWriteTimes } from './write-times.ts';
 
 /** The largest tolerated difference between the clocks of two hosts. */

@@ -1,35 +1,24 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { type ListOptions } from '@etcd-kloset/storage';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import {
-  FOLLOWED_PREFIX,
-  changeLogObjectName,
-  changeLogPrefix,
-  hourOfId,
-  isJoinedId,
-  parseObjectName,
-} from '../format/object-names.ts';
+import { isIndexId, isRecentId } from '../format/change-log-names.ts';
+import { FOLLOWED_PREFIX, changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
 import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
-import { decodeHeader, HEADER_BYTES } from '../objects/header.ts';
+import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
-
-/** A listing entry for a segment or a merged object. */
-export interface ListedSegment {
-  /** The last part of the object's name. */
-  readonly id: string;
-  /** When it was written, by the store's clock. */
-  readonly modified: Date;
-  readonly size: number;
-}
+import { type ListedSegment, listSegmentObjects } from './list-change-log.ts';
 
 /** The requests are small, so latency dominates their time. */
 const AT_ONCE = 8;
 /** How much of an object is read first. This nearly always includes all headers. */
-const FIRST_BYTES = { single: 8 * 1024, joined: 32 * 1024 };
+const FIRST_BYTES = { single: 16 * 1024, joined: 32 * 1024, recent: 64 * 1024 };
+
+export function magicOfId(id: string): Magic {
+  return isIndexId(id) ? 'KLI' : isJoinedId(id) ? 'KLJ' : 'KLF';
+}
 
 /**
  * Returns the ids of the clusters that have a change log, with a single request.
@@ -47,25 +36,10 @@ export async function listClustersWithChangeLog({
   }
 }
 
-/**
- * Lists the objects of a cluster's change log, oldest first. During a merge, a segment can be in two objects.
- */
-export async function listSegmentObjects(
-  { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
-  options?: ListOptions,
-): Promise<readonly ListedSegment[]> {
-  const found: ListedSegment[] = [];
-  for await (const { name, modified, size } of store.storage.list(changeLogPrefix(cluster), options)) {
-    const { kind, id } = parseObjectName(name);
-    if (kind === 'followed') found.push({ id, modified, size });
-  }
-  return found.sort((a, b) => (a.id < b.id ? -1 : 1));
-}
-
 /** Lists all segments of a cluster, oldest first, except those in corrupt objects. It needs no key. */
 export async function listSegments(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  options?: ListOptions,
+  options?: { readonly signal?: AbortSignal | undefined },
 ): Promise<readonly ListedSegment[]> {
   const objects = await listSegmentObjects(cluster, options);
   const all = await mapConcurrently(objects, AT_ONCE, (each) =>
@@ -80,7 +54,7 @@ export async function listSegmentsInObject(
   object: ListedSegment,
   signal?: AbortSignal,
 ): Promise<readonly ListedSegment[]> {
-  if (!isJoinedId(object.id)) return [object];
+  if (!isJoinedId(object.id)) return [{ ...object, id: segmentIdOf(object.id) }];
   const name = changeLogObjectName(cluster.id, object.id);
   const read = async (): Promise<readonly ListedSegment[]> =>
     listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(
@@ -93,25 +67,6 @@ export async function listSegmentsInObject(
   return (await ignoreObjectError(read(), signal)) ?? [];
 }
 
-/** Lists the objects of the hour in which the segment with this id lies. */
-export async function listObjectsOfHour(
-  { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
-  id: string,
-  signal: AbortSignal | undefined,
-): Promise<readonly ListedSegment[]> {
-  const found: ListedSegment[] = [];
-  const after = changeLogObjectName(cluster, hourOfId(id));
-  for await (const { name, modified, size } of store.storage.list(changeLogPrefix(cluster), {
-    after,
-    signal,
-  })) {
-    if (!name.startsWith(after)) break;
-    const parsed = parseObjectName(name);
-    if (parsed.kind === 'followed') found.push({ id: parsed.id, modified, size });
-  }
-  return found;
-}
-
 /** Reads the first bytes of an object, including all headers. */
 export async function readHeaderBytes(
   { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
@@ -122,7 +77,7 @@ export async function readHeaderBytes(
   const most = Math.min(size, SEGMENT_BYTES.most);
   const read = (offset: number, end: number): Promise<Buffer> =>
     store.storage.get(name, { offset, length: Math.min(end, most) - offset }, { signal });
-  const first = await read(0, FIRST_BYTES[isJoinedId(id) ? 'joined' : 'single']);
+  const first = await read(0, FIRST_BYTES[isJoinedId(id) ? 'joined' : isRecentId(id) ? 'recent' : 'single']);
   const end = isJoinedId(id) ? findHeadersEnd(first, name) : findHeaderEnd(first, name);
   if (end <= first.length || first.length === most) return first;
   return withMemoryBudget(store.storage.url, end, async () =>
@@ -141,7 +96,7 @@ export function readEncryptedSegment(
 ): Promise<Buffer> {
   const name = changeLogObjectName(cluster, id);
   return readObject(store, name, SEGMENT_BYTES, (bytes) => {
-    decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', verifyChecksumTrailer(bytes, name), name);
+    decodeHeader(magicOfId(id), verifyChecksumTrailer(bytes, name), name);
     return bytes;
   });
 }
@@ -162,6 +117,6 @@ export function wouldBeIgnored(
   epochs: Parameters<typeof arrivedAfterEpochEnd>[0]['epochs'],
   arrived: Date,
 ): boolean {
-  const epoch = decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', bytes, id);
+  const epoch = decodeHeader(magicOfId(id), bytes, id);
   return arrivedAfterEpochEnd({ epochs }, epoch, arrived, isJoinedId(id) ? 0 : undefined);
 }

@@ -1,19 +1,20 @@
 import { hash } from 'node:crypto';
 import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, isJoinedId } from '../format/object-names.ts';
+import { changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
 import { verifyChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
   type Segment,
+  type StoredSegment,
   SEGMENT_BYTES,
   openSegment,
   openSegmentHeader,
   requireChunkMatchesHeader,
 } from './segment.ts';
-import { type StoredSegment, readHeadersOfObject } from './segment-headers.ts';
+import { readHeadersOfObject } from './segment-headers.ts';
 import { verifyAndListJoinedSegments } from './joined-segments.ts';
-import { listObjectsOfHour } from './segment-objects.ts';
+import { listObjectsOfHour } from './list-change-log.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 
 /** Adjacent segments are read with one request of up to this size. */
@@ -36,7 +37,8 @@ export async function readSegmentRows(
     return await readChunkAtKnownOffset(cluster, head, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    return (await readSegment(cluster, head.id, signal)).chunk;
+    const { object } = head.rows;
+    return (await readSegment(cluster, isJoinedId(object) ? head.id : object, signal)).chunk;
   }
 }
 
@@ -106,9 +108,12 @@ async function readChunkAtKnownOffset(
 ): Promise<Uint8Array> {
   const { object, offset, size: length } = head.rows;
   const name = changeLogObjectName(id, object);
-  const chunk = await withMemoryBudget(store.storage.url, length, () =>
-    store.storage.get(name, { offset, length }, { signal }),
-  );
+  const remembered = (store.memo?.get(name) as Uint8Array | undefined)?.subarray(offset, offset + length);
+  const chunk =
+    remembered ??
+    (await withMemoryBudget(store.storage.url, length, () =>
+      store.storage.get(name, { offset, length }, { signal }),
+    ));
   requireChunkMatchesHeader(head, chunk, name);
   return chunk;
 }
@@ -139,7 +144,7 @@ async function readSegmentFromJoinedObject(
   for (const object of await listObjectsOfHour(cluster, id, signal)) {
     if (!isJoinedId(object.id)) continue;
     const heads = await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal);
-    const head = heads?.find((each) => each.id === id);
+    const head = heads?.find((each) => each.id === segmentIdOf(id));
     const chunk = head && (await ignoreObjectError(readChunkAtKnownOffset(cluster, head, signal), signal));
     if (chunk === undefined) continue;
     const { arrived: _arrived, rows: _rows, ...segment } = head!;

@@ -3,8 +3,8 @@ import { crc32c, readMainRevision } from '@etcd-kloset/mvcc';
 import type * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/byte-reader-writer.ts';
-import { changeLogObjectName, newTimestampedId } from '../format/object-names.ts';
-import { parseJsonWithSchema } from '../format/parse-json.ts';
+import { changeLogObjectName, newTimestampedId, segmentIdOf } from '../format/object-names.ts';
+import { parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
 import {
   verifyChecksumTrailer,
@@ -30,6 +30,20 @@ export interface SegmentHeader extends Readonly<Omit<z.infer<typeof headerSchema
   readonly digest: string;
 }
 
+/** A segment's header, and the location of its rows. */
+export interface StoredSegment extends SegmentHeader {
+  /** When the segment was stored, by the store's clock. */
+  readonly arrived: Date;
+  readonly rows: {
+    /** The id of the object that contains the rows. */
+    readonly object: string;
+    readonly offset: number;
+    readonly size: number;
+  };
+  /** Takes the place of `activity` in a header from an index. */
+  readonly readActivity?: (() => SegmentHeader['activity']) | undefined;
+}
+
 /** A segment with its rows. */
 export interface Segment extends SegmentHeader {
   /** The encrypted chunk that holds the rows. */
@@ -43,8 +57,8 @@ export const SEGMENT_BYTES: SizeRange = { usual: SMALL_BYTES, most: 256 * 1024 *
  * Stores a segment as one object, which depends on no other.
  *
  * @param rows in revision order
- * @param id given by a copy, to keep the id from the source store
- * @returns the segment's id
+ * @param id of the object. A copy keeps the id from the source store.
+ * @returns that id
  */
 export async function putSegment(
   { ring, id: cluster, store }: Cluster,
@@ -223,10 +237,10 @@ export function openSegmentHeader(
     format: _format,
     chunk: digest,
     ...fields
-  } = parseJsonWithSchema(headerSchema, decompressWithSize(plain, name), name);
-  return { ...fields, id, epoch, digest };
+  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSize(plain, name), name);
+  return { ...fields, id: segmentIdOf(id), epoch, digest };
 }
 
 function encryptionContext(store: string, cluster: string, id: string, epoch: number): ObjectContext {
-  return { format: FORMAT_VERSION, store, cluster, kind: 'followed', id, epoch };
+  return { format: FORMAT_VERSION, store, cluster, kind: 'followed', id: segmentIdOf(id), epoch };
 }

@@ -13,9 +13,9 @@ const MAX_ENTRIES = 512;
  *
  * @param times in ascending order of both values
  */
-export function encodeWriteTimes(times: readonly WriteTime[]): string {
+export function encodeWriteTimes(times: readonly WriteTime[], maxEntries = MAX_ENTRIES): string {
   const spanMs = (times.at(-1)?.[1] ?? 0) - (times[0]?.[1] ?? 0);
-  const stepMs = times.length <= MAX_ENTRIES ? 1 : Math.min(1000, Math.ceil((spanMs + 1) / MAX_ENTRIES));
+  const stepMs = times.length <= maxEntries ? 1 : Math.min(1000, Math.ceil((spanMs + 1) / maxEntries));
   const writer = new ByteWriter();
   let previous: WriteTime = [0, 0];
   for (const entry of keepLastPerInterval(times, stepMs)) {

@@ -1,6 +1,6 @@
 import { plural } from '@etcd-kloset/errors';
 import { ignoreObjectError } from '../errors.ts';
-import { suffixOfId, changeLogObjectName, isJoinedId } from '../format/object-names.ts';
+import { suffixOfId, changeLogObjectName, segmentIdOf } from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -15,12 +15,17 @@ import {
 } from '../change-log/change-log-holes.ts';
 import { isObservation } from '../change-log/history-evidence.ts';
 import { decodeValidHeaders, readHeadersOfObject } from '../change-log/segment-headers.ts';
-import { type ListedSegment, listSegmentObjects, sortUniqueById } from '../change-log/segment-objects.ts';
+import { toIndexEntry } from '../change-log/header-index.ts';
+import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-change-log.ts';
+import { magicOfId, sortUniqueById } from '../change-log/segment-objects.ts';
 import { openSegments, readRowsOfSegments } from '../change-log/segment-rows.ts';
 import { checkSmallObjects } from './check-objects.ts';
 import { addFinding, type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
 import { catchFinding, isFinding } from './findings.ts';
 import { listDeletedSegments } from './list-store-contents.ts';
+import { checkHeaderIndexes, digestIndexEntry } from './check-header-indexes.ts';
+import { isIndexId } from '../format/change-log-names.ts';
+import { decodeHeader } from '../objects/header.ts';
 
 /** The fields of a header that show how segments follow each other. */
 type CheckedSegment = LinkedSegment &
@@ -39,8 +44,7 @@ export async function checkChangeLog(
 ): Promise<readonly string[]> {
   const { id, cluster, storage, options, report } = check;
   const place = { store: { storage, id: '', created: '' }, id };
-  const existing =
-    listed ?? (await catchFinding(() => listSegmentObjects(place, { signal: options.signal })));
+  const existing = listed ?? (await catchFinding(() => listAllChangeLogObjects(place, options.signal)));
   if (isFinding(existing)) {
     report.warnings.push(`the change log could not be listed: ${existing.found.message}`);
     return [];
@@ -57,29 +61,37 @@ export async function checkChangeLog(
   const segments: CheckedSegment[] = [];
   const listedAs = new Map(due.map((each) => [each.id, each]));
   let ignored = 0;
+  const indexes = due.filter((each) => isIndexId(each.id));
+  const withSegments = due.filter((each) => !isIndexId(each.id));
+  const digests = new Map<string, string>();
   const checkSegmentsOfObject = (each: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     tryDecrypt(check, () => {
       const opened = openSegments(cluster, each, bytes);
       if (options.readData === true) for (const found of opened) requireDecodableSegmentRows(cluster, found);
       const valid = decodeValidHeaders(cluster, listedAs.get(each)!, bytes);
+      if (indexes.length > 0) {
+        const entry = toIndexEntry(listedAs.get(each)!, decodeHeader(magicOfId(each), bytes, each), valid);
+        for (const [key, digest] of digestIndexEntry(entry)) digests.set(key, digest);
+      }
       if (valid.length < opened.length) ignored++;
       const validIds = new Set(valid.map((header) => header.id));
       for (const header of opened)
         segments.push({ ...toCheckedSegment(header), isIgnored: !validIds.has(header.id) });
     });
   };
-  for (const [magic, objects] of Map.groupBy(due, (each) => (isJoinedId(each.id) ? 'KLJ' : 'KLF'))) {
+  for (const [magic, objects] of Map.groupBy(withSegments, (each) => magicOfId(each.id))) {
     const names = new Map(objects.map((each) => [each.id, changeLogObjectName(id, each.id)]));
     await checkSmallObjects(check, magic, names, checkSegmentsOfObject, SEGMENT_BYTES.most);
   }
+  await checkHeaderIndexes(check, indexes, digests);
   if (cluster === undefined) return [];
   if (ignored > 0)
     report.warnings.push(
       `${plural(ignored, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
         'If this store is a copy, prune its source and copy again. Otherwise give the follower a new key.',
     );
-  const damaged = due.filter(
+  const damaged = withSegments.filter(
     (each) => !deleted.has(each) && check.findings.has(changeLogObjectName(id, each.id)),
   );
   const inDamagedObjects = await readSegmentsOfDamagedObjects(cluster, damaged, options.signal);
@@ -117,10 +129,9 @@ async function reportHolesAndGaps(
   const { id, cluster, report, options } = check;
   const holes = findClusterHoles(segments, snapshots).filter(({ isAcknowledged }) => !isAcknowledged);
   // A prune may have deleted or merged objects while they were read.
-  const current =
-    holes.length === 0 ? listed : await listSegmentObjects(cluster!, { signal: options.signal });
-  const names = new Set(current.map((each) => each.id));
-  const isUnchanged = listed.every((each) => names.has(each.id));
+  const current = holes.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);
+  const names = new Set(current.map((each) => segmentIdOf(each.id)));
+  const isUnchanged = listed.every((each) => names.has(segmentIdOf(each.id)));
   for (const hole of isUnchanged ? holes : []) {
     const { id: next, previous } = hole.next;
     // An object that exists has been reported as corrupt.

@@ -8,7 +8,8 @@ import {
   STORE_FILE,
 } from '../format/object-names.ts';
 import { type ClusterListing, createListingBuilder } from '../cluster/cluster-folder.ts';
-import { listClustersWithChangeLog, type ListedSegment } from '../change-log/segment-objects.ts';
+import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
+import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { requireMemoryForNames } from '../store/read-object.ts';
 
 /** This many unknown names are listed, and the rest are only counted. */

@@ -51,7 +51,10 @@ interface StoredClass {
  * Returns a handle that reads only the current objects in the store, ignoring the cache and older versions.
  */
 export function withoutCacheOrOlderVersions<C extends Pick<Cluster, 'store'>>(cluster: C): C {
-  return { ...cluster, store: { ...cluster.store, cache: undefined, onRecovered: undefined } };
+  return {
+    ...cluster,
+    store: { ...cluster.store, cache: undefined, memo: undefined, onRecovered: undefined },
+  };
 }
 
 export function emptyMarkerIds(): Record<MarkerKind, string[]> {

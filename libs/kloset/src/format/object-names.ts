@@ -100,7 +100,7 @@ export function changeLogPrefix(cluster: string): string {
 /**
  * The name of a change-log object.
  *
- * @param id the id of a segment, or of an object that joins several segments
+ * @param id the id of a segment, of an object that joins several segments, or one from change-log-names.ts
  */
 export function changeLogObjectName(cluster: string, id: string): string {
   return `${changeLogPrefix(cluster)}${id}`;
@@ -126,9 +126,14 @@ export function suffixOfId(id: string): string {
   return id.replace(JOINED_SUFFIX, '').slice(-DIGITS);
 }
 
+/** Returns the id of the segment in a change-log object. It differs from the object's id only for a recent segment. */
+export function segmentIdOf(id: string): string {
+  return id.startsWith('0-recent/') ? id.slice(id.lastIndexOf('/') + '/0000-'.length) : id;
+}
+
 /** Returns the prefix shared by all ids of the same hour. */
 export function hourOfId(id: string): string {
-  return id.slice(0, 'YYYYMMDDtHH'.length);
+  return segmentIdOf(id).slice(0, 'YYYYMMDDtHH'.length);
 }
 
 /** The cache entry for the summaries of a cluster's snapshots. It exists only in the local cache. */
@@ -179,6 +184,11 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
   ['doomed', buildIdNamePattern('doomed')],
   ['roots', buildIdNamePattern('roots')],
   ['followed', /^followed\/([0-9a-f]{32})\/([0-9]{8}t[0-9]{9}z-[0-9a-f]{8}(?:-joined)?)$/],
+  [
+    'followed',
+    /^followed\/([0-9a-f]{32})\/(0-recent\/\d{8}t\d{9}z-[0-9a-f]{8}\/\d{4}-\d{8}t\d{9}z-[0-9a-f]{8})$/,
+  ],
+  ['followed', /^followed\/([0-9a-f]{32})\/(0-index\/\d{8}t\d{9}z-(?:15|60|360|1440)-[0-9a-f]{8})$/],
   ['replaced', /^clusters\/([0-9a-f]{32})\/replaced\/([0-9a-f]{64})$/],
   ['config', /^clusters\/([0-9a-f]{32})\/config\/([0-9]{8})$/],
   ['epoch', /^clusters\/([0-9a-f]{32})\/epochs\/([0-9]{8})$/],
@@ -216,7 +226,7 @@ export function newTimestampedId(time: Date): string {
 
 /** Returns the timestamp in an id. */
 export function timeOfId(id: string): Date {
-  return new Date(id.replace(/^(....)(..)(..)t(..)(..)(..)(...)z-.*$/, '$1-$2-$3T$4:$5:$6.$7Z'));
+  return new Date(segmentIdOf(id).replace(/^(....)(..)(..)t(..)(..)(..)(...)z-.*$/, '$1-$2-$3T$4:$5:$6.$7Z'));
 }
 
 const DIGITS = 8;

@@ -1,4 +1,4 @@
-import { type z } from 'zod';
+import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 
 /** A summary has 16 delimiters per attachment and a few hundred others, so 100,000 attachments fit. */
@@ -39,6 +39,22 @@ export function parseJsonWithSchema<Schema extends z.ZodType>(
   } catch (cause) {
     throw new KlosetStoreError('object.malformed', `${object} ${problem}`, { context: { object }, cause });
   }
+}
+
+/**
+ * Like {@link parseJsonWithSchema}, for content that is stored again and must keep the fields of newer releases. The schema must not
+ * transform anything.
+ */
+export function parseJsonKeepingUnknownFields<Schema extends z.ZodType>(
+  schema: Schema,
+  json: Uint8Array,
+  object: string,
+): z.output<Schema> {
+  const validate = (value: unknown): z.output<Schema> => {
+    schema.parse(value);
+    return value as z.output<Schema>;
+  };
+  return parseJsonWithSchema(z.unknown().transform(validate), json, object);
 }
 
 /** Whether `parseJson` would reject this input. Writers use it to avoid storing unreadable objects. */

@@ -9,7 +9,7 @@ import { compress, decompress } from '../format/compress.ts';
 /** The identity of a metadata object. It is authenticated, but not stored in the object. */
 export interface MetadataKind {
   readonly magic: Magic;
-  readonly kind: 'table' | 'note' | 'config' | 'monitoring';
+  readonly kind: 'table' | 'note' | 'config' | 'monitoring' | 'index';
   /** Empty for an object that is named after its digest. */
   readonly id: string;
 }
@@ -68,7 +68,7 @@ function objectContext(
  * Far above any real metadata object; a table has about 7 MB. A larger declared size is rejected before
  * decompression, because an attacker with a writer key could otherwise exhaust memory.
  */
-const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
+export const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
 
 /**
  * Compresses the parts and prefixes their uncompressed size (u32, little-endian).

@@ -1,18 +1,19 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, hourOfId, isJoinedId } from '../format/object-names.ts';
+import { changeLogObjectName, hourOfId, isJoinedId, segmentIdOf } from '../format/object-names.ts';
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
 import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/segment-headers.ts';
-import { type ListedSegment } from '../change-log/segment-objects.ts';
+import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { openSegments } from '../change-log/segment-rows.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { rejoinIntactSegments } from '../repair/rejoin-segments.ts';
+import { isRecentId } from '../format/change-log-names.ts';
 
 /** How long single segments are kept after they were joined, for readers that listed them earlier. */
-const SETTLED_MS = 3_600_000;
+export const SETTLED_MS = 3_600_000;
 /** The size limit of a joined object. `check` holds several of them in memory at once. */
 const MAX_BYTES = 16 * 1024 * 1024;
 const READ_CONCURRENCY = 8;
@@ -34,7 +35,7 @@ interface Covered {
  * - That joined object must be at least an hour old, and the caller must first verify all of it with {@link
  *   isWhole}.
  *
- * @param listed all objects of the cluster's change log
+ * @param listed the objects with segments, in the order of the segments' ids
  * @param now by the store's clock
  * @returns the objects that have become redundant, oldest first
  * @throws StorageError; `key.needs-keeper`
@@ -54,9 +55,9 @@ export async function joinOldSegments(
     let single = hour.filter(({ id }) => !isJoinedId(id));
     for (const by of single.length === 0 ? [] : joined) {
       const known = await readSegmentIds(cluster, by, signal);
-      const segments = single.filter(({ id }) => known.has(id));
+      const segments = single.filter(({ id }) => known.has(segmentIdOf(id)));
       if (segments.length > 0 && isOldEnoughToJoin(by)) covered.push({ by, segments });
-      single = single.filter(({ id }) => !known.has(id));
+      single = single.filter(({ id }) => !known.has(segmentIdOf(id)));
     }
     if (!single.every(isOldEnoughToJoin)) continue;
     for (const part of groupBySize(single)) await writeJoinedObject(cluster, part, signal);
@@ -152,7 +153,9 @@ async function writeJoinedObject(
   // A lone segment is merged only after a key rotation. It needs the signature to stay valid in a copy.
   const { ring } = cluster;
   const mayHaveOldKey = ring.epoch > 1 && !arrivedAfterEpochEnd(ring, ring.epoch - 1, listed[0]!.modified);
-  if (listed.length === 1 && !mayHaveOldKey) return;
+  // A recent segment is always merged, because its folder costs every reader a listing.
+  const hasRecent = listed.some(({ id }) => isRecentId(id));
+  if (listed.length === 1 && !mayHaveOldKey && !hasRecent) return;
   const bytes = listed.reduce((sum, { size }) => sum + size, 0);
   // Use a separate memory budget, because each read below also reserves memory.
   await withMemoryBudget(`${storage.url}#joined`, bytes, async () => {
@@ -164,7 +167,8 @@ async function writeJoinedObject(
     const valid = segments.filter(
       ({ epoch, arrived }) => !arrivedAfterEpochEnd(cluster.ring, epoch, arrived),
     );
-    if (valid.length < 2 && valid.every(({ epoch }) => epoch === cluster.ring.epoch)) return;
+    if (valid.length < (hasRecent ? 1 : 2) && valid.every(({ epoch }) => epoch === cluster.ring.epoch))
+      return;
     const { id, parts } = joinSegments(cluster, valid);
     await storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
   });
@@ -183,7 +187,7 @@ function readForJoining(
   const open = (bytes: Buffer) => {
     const { chunk, epoch, missed } = openSegment(cluster, id, bytes);
     if (missed !== undefined) return undefined;
-    return { id, arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
+    return { id: segmentIdOf(id), arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
   };
   return readObject(withoutCacheOrOlderVersions(cluster).store, name, SEGMENT_BYTES, open, signal);
 }

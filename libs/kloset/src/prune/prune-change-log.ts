@@ -3,8 +3,17 @@ import { changeLogNeededSince } from '../change-log/segment-header-summaries.ts'
 import { isObjectError } from '../errors.ts';
 import { changeLogObjectName, timeOfId } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';
-import { isJoinedObjectIntact, joinOldSegments } from './join-segments.ts';
+import { selectCurrentIndexes } from '../change-log/header-index.ts';
+import {
+  listAllChangeLogObjects,
+  type ListedSegment,
+  listSeries,
+  sortBySegmentId,
+} from '../change-log/list-change-log.ts';
+import { indexAllPeriods } from '../change-log/update-header-indexes.ts';
+import { isIndexId, isRecentId, periodOfIndex, SERIES_MS, seriesPrefix } from '../format/change-log-names.ts';
+import { sortRecentSegments } from './sort-recent-segments.ts';
+import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
 import {
   MASS_DELETION_LOOKBACK_MS,
@@ -76,7 +85,8 @@ export async function pruneChangeLog(
   removals: ObjectDeleter,
   { dryRun, signal, warn }: Options,
 ): Promise<number> {
-  const listed = await listSegmentObjects(cluster, { signal });
+  const all = await listAllChangeLogObjects(cluster, signal);
+  const listed = sortBySegmentId(all.filter(({ id }) => !isIndexId(id)));
   const isExpired = expiryPredicate(window, listed);
   let removed = 0;
   await removeAll(cluster, listed.filter(isExpired), removals, ({ size }) => {
@@ -84,18 +94,58 @@ export async function pruneChangeLog(
     removed++;
   });
   if (dryRun) return removed;
+  const left = listed.filter((each) => !isExpired(each));
+  const indexes = all.filter(({ id }) => isIndexId(id));
+  await removeAll(cluster, findObsoleteIndexes(indexes, left, window.now), removals);
   try {
-    const left = listed.filter((each) => !isExpired(each));
-    const covered = await joinOldSegments(cluster, left, window.now, signal);
-    for (const { by, segments } of covered) {
+    const recent = left.filter(({ id }) => isRecentId(id));
+    const ordinary = left.filter(({ id }) => !isRecentId(id));
+    const { redundant, uncovered } = await sortRecentSegments(cluster, recent, ordinary, window.now, signal);
+    // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
+    const mayDelete = await removeAll(cluster, redundant, removals);
+    const covered = await joinOldSegments(
+      cluster,
+      sortBySegmentId([...ordinary, ...uncovered]),
+      window.now,
+      signal,
+    );
+    for (const { by, segments } of mayDelete ? covered : []) {
       if (!(await isJoinedObjectIntact(cluster, by, signal))) continue;
       if (!(await removeAll(cluster, segments, removals))) break;
     }
+    await removeEmptySeries(cluster, window.now, signal);
+    await indexAllPeriods(cluster, +window.now, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     warn(`the change-log segments could not be merged: ${error.message}`);
   }
   return removed;
+}
+
+/** An index is obsolete if its period has no segments, or if an index that is an hour old has superseded it. */
+function findObsoleteIndexes(
+  indexes: readonly ListedSegment[],
+  segments: readonly ListedSegment[],
+  now: Date,
+): ListedSegment[] {
+  const settled = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
+  const current = new Set(selectCurrentIndexes(settled));
+  const oldestMs = segments[0] === undefined ? Infinity : +timeOfId(segments[0].id);
+  const superseded = new Set(settled.filter((each) => !current.has(each)));
+  return indexes.filter((each) => superseded.has(each) || periodOfIndex(each.id).untilMs <= oldestMs);
+}
+
+/** A file system keeps the folder of a series whose segments are deleted, and every reader would list it. */
+async function removeEmptySeries(
+  cluster: Cluster,
+  now: Date,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { storage } = cluster.store;
+  if (storage.removeEmptyFolder === undefined) return;
+  for (const series of await listSeries(cluster, signal))
+    if (+now - +timeOfId(series) >= SERIES_MS)
+      await storage.removeEmptyFolder(changeLogObjectName(cluster.id, seriesPrefix(series)), { signal });
 }
 
 /**

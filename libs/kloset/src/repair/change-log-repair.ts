@@ -5,7 +5,13 @@ import { NO_ROWS, putSegment, SEGMENT_BYTES, splitSegmentObject } from '../chang
 import { readSegmentOutlines, type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { TRAILER_BYTES } from '../crypto/digests.ts';
-import { changeLogObjectName, isJoinedId, parseObjectName, timeOfId } from '../format/object-names.ts';
+import {
+  changeLogObjectName,
+  isJoinedId,
+  parseObjectName,
+  segmentIdOf,
+  timeOfId,
+} from '../format/object-names.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
@@ -14,6 +20,8 @@ import { type Store } from '../store/store.ts';
 import { findIntactCopy } from './intact-copy.ts';
 import { rejoinSegmentsOf } from './rejoin-segments.ts';
 import { type RepairOptions, type RepairStep } from './repair-types.ts';
+import { magicOfId } from '../change-log/segment-objects.ts';
+import { isIndexId } from '../format/change-log-names.ts';
 
 /**
  * Plans one step for each object of the other store that fills a hole. A hole that none of them touches is recorded as lost.
@@ -87,9 +95,9 @@ export async function putChangeLogCopy(
   from: Store | undefined,
 ): Promise<void> {
   const { id } = parseObjectName(name);
-  const epoch = decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', bytes, name);
+  const epoch = decodeHeader(magicOfId(id), bytes, name);
   const arrivedAt = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
-  if (arrivedAt === undefined) {
+  if (arrivedAt === undefined || isIndexId(id)) {
     await putObject(cluster.store, name, bytes);
     return;
   }
@@ -97,7 +105,7 @@ export async function putChangeLogCopy(
   if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return;
   const { head, chunkAt } = splitSegmentObject(bytes, name);
   const joinedSegments = joinSegments(cluster, [
-    { id, arrived: arrivedAt, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
+    { id: segmentIdOf(id), arrived: arrivedAt, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
   ]);
   await putObject(cluster.store, changeLogObjectName(cluster.id, joinedSegments.id), joinedSegments.parts);
 }

@@ -19,6 +19,8 @@ import { decryptMarker } from '../markers/markers.ts';
 import { decryptNote } from '../damage/damage-notes.ts';
 import { type CopyPlace } from './repair-types.ts';
 import { type Store } from '../store/store.ts';
+import { openHeaderIndex } from '../change-log/header-index.ts';
+import { isIndexId } from '../format/change-log-names.ts';
 
 /** Deletion lists are the largest of the small objects. */
 const MAX_SMALL_BYTES = MAX_DELETION_LIST_BYTES;
@@ -39,6 +41,7 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
   else if (kind === 'note') decryptNote(cluster, id, bytes);
   else if (kind === 'report') decryptMarker(cluster, kind, id, bytes);
   else if (kind === 'doomed') verifyChecksumTrailer(bytes, name);
+  else if (kind === 'followed' && isIndexId(id)) openHeaderIndex(cluster, id, bytes);
   else if (kind === 'followed') openSegments(cluster, id, bytes);
   else requireDigest(bytes, id, name);
 }

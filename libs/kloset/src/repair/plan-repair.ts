@@ -40,6 +40,7 @@ import {
 } from './repair-types.ts';
 import { maxObjectBytes, findIntactCopy } from './intact-copy.ts';
 import { type Store } from '../store/store.ts';
+import { isIndexId } from '../format/change-log-names.ts';
 
 /**
  * Finds the damaged and missing objects in a store and plans how to repair each. It changes nothing, except
@@ -296,6 +297,12 @@ function rowsAlreadyRecovered(
 async function planStandaloneObjectRepair(planner: RepairPlanner, problem: CheckProblem): Promise<void> {
   const { cluster, steps, left, listing } = planner;
   const { object, kind, message } = problem;
+  // The next prune writes a header index again.
+  if (
+    isIndexId(parseObjectName(object).id) &&
+    ['rotten', 'malformed', 'does-not-open'].includes(problem.problem)
+  )
+    return void steps.push({ cluster, object, do: 'remove' });
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
   if (isReplaceable && (await planRestoreFromCopy(planner, problem, maxObjectBytes(object)))) return;
   const isOld = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);

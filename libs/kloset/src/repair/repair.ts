@@ -11,6 +11,7 @@ import { rejoinIntactSegments } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';
 import { maxObjectBytes, removeDamaged, findIntactCopy } from './intact-copy.ts';
+import { isIndexId } from '../format/change-log-names.ts';
 
 /**
  * Executes a repair plan step by step. It is safe to interrupt, to repeat, and to run alongside backups and
@@ -77,7 +78,9 @@ async function executeRepairStep(
       return putLossRecord(cluster, step.revisions, step.next);
     case 'remove':
       if (isJoinedId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
-      await removeDamaged(cluster, object, maxObjectBytes(object));
+      // An index that decrypts may still differ from the headers, and nothing depends on it.
+      if (isIndexId(digest)) await cluster.store.storage.delete(object);
+      else await removeDamaged(cluster, object, maxObjectBytes(object));
   }
 }
 

@@ -2,12 +2,14 @@ import { zstdDecompressSync } from 'node:zlib';
 import * as z from 'zod';
 import { compress } from '../format/compress.ts';
 import { snapshotName, summariesCacheName } from '../format/object-names.ts';
-import { type SnapshotSummary, summarySchema } from '../format/snapshot-summary.ts';
+import { summarySchema } from '../format/snapshot-summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { decryptSummary, parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { decryptMetadata, type MetadataKeyAndContext, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type Cluster, type ClusterListing, RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { readObject } from '../store/read-object.ts';
+import { readOnce } from '../store/read-memo.ts';
+import { readIndexedSummaries, type SummaryWithEpoch } from './indexed-summaries.ts';
 
 /**
  * Listing snapshots needs only the summary of each record. The local cache keeps all summaries of a cluster
@@ -18,12 +20,6 @@ interface CachedSummary extends SummaryWithEpoch {
   readonly id: string;
   /** When the record was written. If this changes, the record is read again. */
   readonly modified: number;
-}
-
-/** A summary, and the key epoch of its record. */
-interface SummaryWithEpoch {
-  readonly summary: SnapshotSummary;
-  readonly epoch: number;
 }
 
 /**
@@ -46,6 +42,10 @@ export async function withSummaryCache<T>(
   const before = decryptCacheFile(cluster, await store.cache?.get(packName, MAX_CACHE_FILE_BYTES));
   const seenSummaries = new Map<string, CachedSummary>();
   let newCount = 0;
+  const indexed = await readIndexedSummaries(
+    cluster,
+    [...arrivals.keys()].filter((id) => !before.has(id)).sort(),
+  );
   const loadSummary: ReadSummary = async (id) => {
     const name = snapshotName(folder, id);
     const modified = arrivals.get(id)?.getTime() ?? 0;
@@ -54,14 +54,17 @@ export async function withSummaryCache<T>(
       seenSummaries.set(id, packed);
       return packed;
     }
-    return readObject(store, name, RECORD_BYTES, (bytes) => {
-      const record = parseSnapshotRecord(bytes, name);
-      const summary = decryptSummary(ring, folder, id, record, name);
-      newCount++;
-      const cacheEntry = { id, modified, epoch: record.epoch, summary };
-      seenSummaries.set(id, cacheEntry);
-      return cacheEntry;
-    });
+    if (indexed.has(id)) return indexed.get(id)!;
+    const cacheEntry = await readOnce(store, `summary ${name} ${modified}`, () =>
+      readObject(store, name, RECORD_BYTES, (bytes) => {
+        const record = parseSnapshotRecord(bytes, name);
+        const summary = decryptSummary(ring, folder, id, record, name);
+        return { id, modified, epoch: record.epoch, summary };
+      }),
+    );
+    newCount++;
+    seenSummaries.set(id, cacheEntry);
+    return cacheEntry;
   };
   const result = await work(loadSummary);
   if (newCount > 0) {

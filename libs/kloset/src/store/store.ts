@@ -14,6 +14,8 @@ export interface Store {
    * Backups must not set it, because a snapshot has to be readable without older versions.
    */
   readonly onRecovered?: ((recoveredObject: RecoveredObject) => void) | undefined;
+  /** What one operation has read so far. See `withReadMemo`. */
+  readonly memo?: Map<string, unknown> | undefined;
   /** Overrides the deletion protocol's timings. Only tests set it. */
   readonly pace?: DeletionTimings | undefined;
   /**

@@ -1,6 +1,6 @@
 import { changeLogObjectName } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { listSegmentObjects } from '../change-log/segment-objects.ts';
+import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { joinOldSegments } from '../prune/join-segments.ts';
 
 /** Joins a cluster's change-log segments and deletes the single ones, as prunes would hours later. */

@@ -3,7 +3,7 @@ import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';
 import { readFileSystemClock } from './temporary-file.ts';
-import { deleteObject, getObject, statObject } from './object-file.ts';
+import { deleteObject, getObject, removeEmptyFolder, statObject } from './object-file.ts';
 import { translateSystemError } from './system-error.ts';
 import { listFolders, listObjects } from './list-objects.ts';
 import { type FileTree } from './file-tree.ts';
@@ -72,6 +72,11 @@ export function createLocalStorage(tree: FileTree): Storage {
     async delete(name, { signal } = {}) {
       assertObjectName(name);
       await runLimited(`delete ${name}`, signal, () => deleteObject(tree, name));
+    },
+
+    async removeEmptyFolder(prefix, { signal } = {}) {
+      assertPrefix(prefix);
+      await runLimited(`remove the folder ${prefix}`, signal, () => removeEmptyFolder(tree, prefix));
     },
 
     async now() {

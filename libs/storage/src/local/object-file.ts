@@ -133,3 +133,12 @@ export async function deleteObject(tree: FileTree, name: string): Promise<void> 
     if (!hasSystemCode(error, 'ENOENT', 'ENOTDIR')) throw error;
   }
 }
+
+/** A concurrent put creates the folder again. */
+export async function removeEmptyFolder(tree: FileTree, prefix: string): Promise<void> {
+  const folder = path.join(tree.root, prefix.slice(0, -1));
+  if (prefix === '' || !(await tree.folders.exists(folder))) return;
+  // The usual failure is that the folder has objects. SFTP reports that like any other, and a folder that stays does no harm.
+  await Promise.allSettled([tree.disk.removeFolder(folder)]);
+  tree.folders.forget(folder);
+}

@@ -1,0 +1,248 @@
+/*
+ * A header index repeats the segment headers and the snapshot summaries of one period, so that a reader needs one request for them.
+ *
+ * Invariants:
+ * - An index only replaces reads. The listing decides which objects exist, and a reader reads every listed object that no index has.
+ * - An index that is missing, corrupt or written with a revoked key therefore makes a reader slower, but changes no result.
+ */
+import * as z from 'zod';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
+import { type IndexPeriod, newIndexId, periodOfIndex } from '../format/change-log-names.ts';
+import { changeLogObjectName } from '../format/object-names.ts';
+import { hasTooManyElements, parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { decodeHeader } from '../objects/header.ts';
+import { decryptObject, encryptObject, MAX_UNPACKED_BYTES } from '../objects/metadata-object.ts';
+import { readOnce } from '../store/read-memo.ts';
+import { readObject, type SizeRange } from '../store/read-object.ts';
+import { type ListedSegment, listHeaderIndexes } from './list-change-log.ts';
+import { headerSchema } from './segment-schema.ts';
+import { type StoredSegment } from './segment.ts';
+
+const count = z.int().nonnegative();
+const epoch = z.int().positive();
+const timestampedId = z.string().regex(/^\d{8}t\d{9}z-[0-9a-f]{8}$/);
+
+const entrySchema = z.object({
+  id: z.string(),
+  size: count,
+  epoch,
+  segments: z.array(
+    z.object({
+      id: timestampedId,
+      epoch,
+      arrived: count.optional(),
+      offset: count,
+      size: count,
+      // Verifying that these long texts are Base64 would take longer than all the rest.
+      head: headerSchema.extend({ writeTimes: z.string().optional(), rowCrcs: z.string().optional() }),
+    }),
+  ),
+});
+const summarySchema = z.object({ id: timestampedId, epoch, summary: z.string() });
+const indexSchema = z.object({
+  format: z.literal(1),
+  objects: z.array(entrySchema),
+  snapshots: z.array(summarySchema),
+});
+const activitySchema = z.record(z.string(), headerSchema.shape.activity);
+
+/** The headers in one object of the change log. */
+export type IndexEntry = z.infer<typeof entrySchema>;
+/** The encrypted summary of a snapshot, in Base64. */
+export type IndexedSummary = z.infer<typeof summarySchema>;
+
+export interface HeaderIndex {
+  readonly epoch: number;
+  /** By object id. The headers lack `activity`. */
+  readonly objects: ReadonlyMap<string, IndexEntry>;
+  readonly snapshots: readonly IndexedSummary[];
+  /** The activity counts are most of an index, and a restore needs none, so they are parsed on demand. */
+  readonly readActivity: (segment: string) => StoredSegment['activity'];
+}
+
+const INDEX_BYTES: SizeRange = { usual: 8 * 1024 * 1024, most: MAX_UNPACKED_BYTES };
+const READS_AT_ONCE = 16;
+
+/** Keeps only the last entry of `times` if `writeTimes` has the same information. */
+export function withoutRedundantTimes<Header extends Pick<StoredSegment, 'times' | 'writeTimes'>>(
+  header: Header,
+): Header {
+  return header.writeTimes === undefined || header.times.length < 2
+    ? header
+    : { ...header, times: header.times.slice(-1) };
+}
+
+/** @param objectEpoch the epoch in the first bytes of the object */
+export function toIndexEntry(
+  { id, size }: ListedSegment,
+  objectEpoch: number,
+  headers: readonly StoredSegment[],
+): IndexEntry {
+  const segments = headers
+    .map(withoutRedundantTimes)
+    .map(({ id, epoch, arrived, rows, digest, readActivity, ...fields }) => ({
+      id,
+      epoch,
+      // For a single segment, the listing has the time of arrival.
+      arrived: rows.object.endsWith(id) ? undefined : +arrived,
+      offset: rows.offset,
+      size: rows.size,
+      head: { ...fields, activity: fields.activity ?? readActivity?.(), format: 1 as const, chunk: digest },
+    }));
+  return { id, size, epoch: objectEpoch, segments };
+}
+
+export function fromIndexEntry(
+  { readActivity }: HeaderIndex,
+  entry: IndexEntry,
+  { modified }: ListedSegment,
+): StoredSegment[] {
+  return entry.segments.map(
+    ({ id, epoch, arrived, offset, size, head: { format: _format, chunk, ...fields } }) =>
+      Object.assign(fields, {
+        id,
+        epoch,
+        digest: chunk,
+        arrived: arrived === undefined || entry.id.endsWith(id) ? modified : new Date(arrived),
+        rows: { object: entry.id, offset, size },
+        readActivity: () => readActivity(id),
+      }),
+  );
+}
+
+/** @returns false if the content is too large for one index */
+export async function putHeaderIndex(
+  { store, ring, id: cluster }: Cluster,
+  period: IndexPeriod,
+  entries: readonly IndexEntry[],
+  snapshots: readonly IndexedSummary[],
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const objects = entries.map((entry) => ({
+    ...entry,
+    segments: entry.segments.map((each) => ({ ...each, head: { ...each.head, activity: undefined } })),
+  }));
+  const activity = Object.fromEntries(
+    entries.flatMap(({ segments }) => segments.map(({ id, head }) => [id, head.activity])),
+  );
+  const parts = [{ format: 1, objects, snapshots }, activity].map((part) =>
+    Buffer.from(JSON.stringify(part)),
+  );
+  const plaintext = [new ByteWriter().varint(parts[0]!.length).finish(), ...parts];
+  if (
+    parts.some(hasTooManyElements) ||
+    plaintext.reduce((sum, { length }) => sum + length, 0) > MAX_UNPACKED_BYTES
+  )
+    return false;
+  const id = newIndexId(period);
+  await store.storage.put(
+    changeLogObjectName(cluster, id),
+    encryptObject(ring, cluster, { magic: 'KLI', kind: 'index', id }, plaintext),
+    { signal },
+  );
+  return true;
+}
+
+/** @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch` */
+export function openHeaderIndex({ ring, id: cluster }: Cluster, id: string, bytes: Uint8Array): HeaderIndex {
+  const name = changeLogObjectName(cluster, id);
+  const plaintext = decryptObject(ring, cluster, { magic: 'KLI', kind: 'index', id }, bytes, name);
+  const reader = new ByteReader(plaintext, name);
+  const { objects, snapshots } = parseJsonKeepingUnknownFields(
+    indexSchema,
+    reader.raw(reader.varint()),
+    name,
+  );
+  const activityJson = plaintext.subarray(reader.position);
+  let activity: z.infer<typeof activitySchema> | undefined;
+  return {
+    epoch: decodeHeader('KLI', bytes, name),
+    objects: new Map(objects.map((entry) => [entry.id, entry])),
+    snapshots,
+    readActivity: (segment) =>
+      (activity ??= parseJsonKeepingUnknownFields(activitySchema, activityJson, name))[segment],
+  };
+}
+
+/** @returns undefined if the index cannot be used */
+export function readHeaderIndex(
+  cluster: Cluster,
+  { id, modified }: ListedSegment,
+  signal: AbortSignal | undefined,
+): Promise<HeaderIndex | undefined> {
+  const name = changeLogObjectName(cluster.id, id);
+  const open = (bytes: Buffer): HeaderIndex => openHeaderIndex(cluster, id, bytes);
+  return readOnce(cluster.store, name, async () => {
+    const index = await ignoreObjectError(
+      readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, open, signal),
+      signal,
+    );
+    return index && !arrivedAfterEpochEnd(cluster.ring, index.epoch, modified) ? index : undefined;
+  });
+}
+
+export function containsPeriod(outer: IndexPeriod, inner: IndexPeriod): boolean {
+  return outer.fromMs <= inner.fromMs && inner.untilMs <= outer.untilMs;
+}
+
+/** Leaves out the indexes that one of a longer period, or a newer one of the same period, has superseded. It needs no key. */
+export function selectCurrentIndexes(listed: readonly ListedSegment[]): ListedSegment[] {
+  const byStart = listed
+    .map((index) => ({ index, ...periodOfIndex(index.id) }))
+    .sort(
+      (a, b) =>
+        a.fromMs - b.fromMs ||
+        b.untilMs - a.untilMs ||
+        +b.index.modified - +a.index.modified ||
+        b.index.size - a.index.size,
+    );
+  const current: ListedSegment[] = [];
+  let reachedMs = -Infinity;
+  for (const { index, untilMs } of byStart) {
+    if (untilMs > reachedMs) current.push(index);
+    reachedMs = Math.max(reachedMs, untilMs);
+  }
+  return current;
+}
+
+/** Reads the current indexes among the listed ones. In place of an unusable one, it reads those that it superseded. */
+export async function readCurrentIndexes(
+  cluster: Cluster,
+  listed: readonly ListedSegment[],
+  signal: AbortSignal | undefined,
+): Promise<HeaderIndex[]> {
+  const indexes = new Map<ListedSegment, HeaderIndex | undefined>();
+  for (;;) {
+    const current = selectCurrentIndexes(
+      listed.filter((each) => !indexes.has(each) || indexes.get(each) !== undefined),
+    );
+    const unread = current.filter((each) => !indexes.has(each));
+    if (unread.length === 0) return current.map((each) => indexes.get(each)!);
+    await mapConcurrently(unread, READS_AT_ONCE, async (each) =>
+      indexes.set(each, await readHeaderIndex(cluster, each, signal)),
+    );
+  }
+}
+
+/** Reads the indexes of the time from `sinceMs` on. @throws StorageError; the signal's reason */
+export async function readIndexesSince(
+  cluster: Cluster,
+  sinceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<HeaderIndex[]> {
+  const { store, id } = cluster;
+  const listing =
+    store.memo === undefined
+      ? listHeaderIndexes(cluster, sinceMs, signal)
+      : readOnce(store, `indexes ${id}`, () => listHeaderIndexes(cluster, 0, signal));
+  const listed = (await ignoreObjectError(listing, signal)) ?? [];
+  return readCurrentIndexes(
+    cluster,
+    listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs),
+    signal,
+  );
+}

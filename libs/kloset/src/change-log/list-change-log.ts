@@ -1,0 +1,194 @@
+/* Lists the objects of a change log. It needs no key. */
+import { type ListOptions } from '@etcd-kloset/storage';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import {
+  BEFORE_ORDINARY_IDS,
+  batchOfId,
+  batchPrefix,
+  createRollUpLookup,
+  fitsSeries,
+  INDEX_FOLDER,
+  MAX_BATCHES,
+  RECENT_FOLDER,
+  SERIES_MS,
+  seriesPrefix,
+} from '../format/change-log-names.ts';
+import {
+  changeLogObjectName,
+  hourOfId,
+  newTimestampedId,
+  parseObjectName,
+  segmentIdOf,
+  timeOfId,
+  timestampPrefix,
+} from '../format/object-names.ts';
+
+type Place = Pick<Cluster, 'store' | 'id'>;
+
+/** A listing entry for an object of the change log. */
+export interface ListedSegment {
+  /** The object's name below the cluster's change-log prefix. */
+  readonly id: string;
+  /** When it was written, by the store's clock. */
+  readonly modified: Date;
+  readonly size: number;
+}
+
+/** A repeated listing within one operation looks for new objects from this long before the previous listing on. */
+const RELISTED_MS = 10 * 60_000;
+const SERIES_AT_ONCE = 16;
+
+/** @param bounds ids. The listing ends before `before`. */
+async function listFolder(
+  { store, id: cluster }: Place,
+  folder: string,
+  { after, before, signal }: ListOptions & { readonly before?: string | undefined },
+): Promise<ListedSegment[]> {
+  const found: ListedSegment[] = [];
+  const options = { after: after === undefined ? undefined : changeLogObjectName(cluster, after), signal };
+  for await (const { name, modified, size } of store.storage.list(
+    changeLogObjectName(cluster, folder),
+    options,
+  )) {
+    const { kind, id } = parseObjectName(name);
+    if (kind !== 'followed') continue;
+    if (before !== undefined && id >= before) break;
+    found.push({ id, modified, size });
+  }
+  return found;
+}
+
+/** Returns a text that sorts directly before all ids of a time. */
+function idBoundary(timeMs: number): string {
+  return timeMs <= 0 ? BEFORE_ORDINARY_IDS : timestampPrefix(newTimestampedId(new Date(timeMs)));
+}
+
+/** Lists everything, including header indexes and the recent segments that have a roll-up. */
+export function listAllChangeLogObjects(cluster: Place, signal?: AbortSignal): Promise<ListedSegment[]> {
+  return listFolder(cluster, '', { signal });
+}
+
+/** Lists the header indexes whose period ends after a time. */
+export function listHeaderIndexes(
+  cluster: Place,
+  sinceMs: number,
+  signal?: AbortSignal,
+): Promise<ListedSegment[]> {
+  return listFolder(cluster, INDEX_FOLDER, {
+    after: INDEX_FOLDER + idBoundary(Math.max(1, sinceMs + 1)),
+    signal,
+  });
+}
+
+/** Lists the ordinary objects of the hour in which the segment with this id lies. */
+export function listObjectsOfHour(
+  cluster: Place,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<ListedSegment[]> {
+  return listFolder(cluster, '', { after: hourOfId(id), before: `${hourOfId(id)}~`, signal });
+}
+
+/**
+ * Lists the objects that a reader needs, oldest first: ordinary segments, merged objects, and the recent segments that have no roll-up.
+ * During a merge, a segment can be in two objects.
+ */
+export async function listSegmentObjects(
+  cluster: Place,
+  { sinceMs = 0, signal }: { readonly sinceMs?: number; readonly signal?: AbortSignal | undefined } = {},
+): Promise<readonly ListedSegment[]> {
+  // The recent segments are listed last. A roll-up that is written in between then hides nothing.
+  const ordinary = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
+  const recent = await listUncoveredSegments(cluster, ordinary, sinceMs, signal);
+  const boundary = idBoundary(sinceMs);
+  return sortBySegmentId([...ordinary, ...recent].filter(({ id }) => segmentIdOf(id) > boundary));
+}
+
+export function sortBySegmentId(objects: readonly ListedSegment[]): ListedSegment[] {
+  return objects.toSorted((a, b) => (segmentIdOf(a.id) < segmentIdOf(b.id) ? -1 : 1));
+}
+
+interface EarlierListing {
+  readonly after: string;
+  readonly listedAtMs: number;
+  readonly objects: readonly ListedSegment[];
+}
+
+/** A week has thousands of objects, so a handle with a memo lists only the ends again. It may return older objects too. */
+async function listOrdinaryObjects(
+  cluster: Place,
+  sinceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<readonly ListedSegment[]> {
+  const { memo } = cluster.store;
+  const [key, after, listedAtMs] = [`listing ${cluster.id}`, idBoundary(sinceMs), Date.now()];
+  const earlier = memo?.get(key) as EarlierListing | undefined;
+  if (earlier === undefined) {
+    const objects = await listFolder(cluster, '', { after, signal });
+    memo?.set(key, { after, listedAtMs, objects } satisfies EarlierListing);
+    return objects;
+  }
+  // This host's clock may be ahead of the follower's.
+  const newest = earlier.objects.at(-1);
+  const settledMs =
+    newest === undefined ? 0 : Math.min(earlier.listedAtMs, +timeOfId(newest.id)) - RELISTED_MS;
+  const relisted = [earlier.after, idBoundary(settledMs)].sort()[1]!;
+  const [older, newer] = await Promise.all([
+    after < earlier.after ? listFolder(cluster, '', { after, before: earlier.after, signal }) : [],
+    listFolder(cluster, '', { after: relisted, signal }),
+  ]);
+  const objects = [...older, ...earlier.objects.filter(({ id }) => id < relisted), ...newer];
+  memo!.set(key, { after: [after, earlier.after].sort()[0]!, listedAtMs, objects } satisfies EarlierListing);
+  return objects;
+}
+
+/** Returns the ids of the series that may have segments. */
+export async function listSeries({ store, id }: Place, signal: AbortSignal | undefined): Promise<string[]> {
+  const folders = await store.storage.folders(changeLogObjectName(id, RECENT_FOLDER), { signal });
+  return folders.filter((name) => /^\d{8}t\d{9}z-[0-9a-f]{8}$/.test(name));
+}
+
+/**
+ * Lists the recent segments that have no roll-up. A series whose roll-ups all exist costs no request.
+ *
+ * @param ordinary the objects from an hour before `sinceMs` on
+ */
+async function listUncoveredSegments(
+  cluster: Place,
+  ordinary: readonly ListedSegment[],
+  sinceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<ListedSegment[]> {
+  const all = (await listSeries(cluster, signal)).filter((series) => +timeOfId(series) + SERIES_MS > sinceMs);
+  if (all.length === 0) return [];
+  const findRollUp = createRollUpLookup(ordinary);
+  const listOneSeries = async (series: string): Promise<ListedSegment[]> => {
+    let number = 0;
+    while (number < MAX_BATCHES - 1 && findRollUp({ series, number })?.isLast === false) number++;
+    if (findRollUp({ series, number })?.isLast === true) return [];
+    const listed = await listFolder(cluster, seriesPrefix(series), {
+      after: batchPrefix({ series, number }),
+      signal,
+    });
+    return listed.filter(({ id }) => findRollUp(batchOfId(id)) === undefined);
+  };
+  return (await mapConcurrently(all, SERIES_AT_ONCE, listOneSeries)).flat();
+}
+
+/** Lists the recent segments that a roll-up has replaced, if a prune has not deleted them yet. */
+export async function listSegmentsBehindRollUps(
+  cluster: Place,
+  rollUps: readonly ListedSegment[],
+  signal: AbortSignal | undefined,
+): Promise<ListedSegment[]> {
+  if (rollUps.length === 0) return [];
+  const findRollUp = createRollUpLookup(rollUps);
+  const mayHaveOne = (series: string): boolean => rollUps.some(({ id }) => fitsSeries(series, timeOfId(id)));
+  const listed = await mapConcurrently(
+    (await listSeries(cluster, signal)).filter(mayHaveOne),
+    SERIES_AT_ONCE,
+    (series) => listFolder(cluster, seriesPrefix(series), { signal }),
+  );
+  return listed.flat().filter(({ id }) => findRollUp(batchOfId(id)) !== undefined);
+}

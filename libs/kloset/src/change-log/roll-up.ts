@@ -1,0 +1,93 @@
+/* Combines consecutive segments of one watch into the segment that a longer interval would have produced. */
+import { type RawRows } from '../format/rows-payload.ts';
+import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
+import { decodeWriteTimes, encodeWriteTimes, keepLastPerInterval, readWriteTimes } from './write-times.ts';
+
+export interface SegmentContent {
+  readonly description: SegmentDescription;
+  readonly rows: RawRows;
+}
+
+/** A minute keeps the resolution of six segments of ten seconds. */
+const MAX_WRITE_TIMES = 3072;
+
+function isLate({ after, to, writeTimes }: SegmentDescription): boolean {
+  return to > after && !writeTimes;
+}
+
+/** Whether one header can say everything that these headers and the next one say. */
+export function canRollUp(members: readonly SegmentDescription[], next: SegmentDescription): boolean {
+  const last = members.at(-1)!;
+  const written = members.findLast(({ after, to }) => to > after);
+  const hasAscendingTimes = (): boolean =>
+    (decodeWriteTimes(written!.writeTimes ?? '').at(-1)?.[1] ?? 0) <=
+    (decodeWriteTimes(next.writeTimes ?? '', 0)[0]?.[1] ?? 0);
+  return (
+    next.etcdCluster === last.etcdCluster &&
+    next.timeline === last.timeline &&
+    next.after === last.to &&
+    next.connectedAt !== undefined &&
+    next.connectedAt === last.connectedAt &&
+    !isLate(last) &&
+    !isLate(next) &&
+    (next.compacted === undefined || members.every(({ compacted }) => compacted === undefined)) &&
+    (written === undefined ||
+      next.after === next.to ||
+      ((written.clockError === undefined) === (next.clockError === undefined) && hasAscendingTimes()))
+  );
+}
+
+/** @param members in order. Each one has passed {@link canRollUp}. */
+export function rollUp(members: readonly SegmentContent[]): SegmentContent {
+  if (members.length === 1) return members[0]!;
+  const headers = members.map(({ description }) => description);
+  const last = headers.at(-1)!;
+  const writeTimes = headers.flatMap((each) => decodeWriteTimes(readWriteTimes(each)));
+  const hashes = headers.flatMap(({ hashes = [] }) => hashes);
+  const leases = headers.flatMap(({ leases = {} }) => Object.entries(leases));
+  const clockError = Math.max(...headers.map(({ clockError = 0 }) => clockError));
+  return {
+    description: {
+      ...headers[0]!,
+      to: last.to,
+      times: keepLastPerInterval(writeTimes, 1000).map(([revision, atMs]) => [
+        revision,
+        Math.floor(atMs / 1000),
+      ]),
+      writeTimes: encodeWriteTimes(writeTimes, MAX_WRITE_TIMES),
+      clockError: clockError === 0 ? undefined : clockError,
+      seenAt: last.seenAt,
+      upToDateAt: headers.findLast(({ to, upToDateAt }) => to === last.to && upToDateAt !== undefined)
+        ?.upToDateAt,
+      nextRecordBy: last.nextRecordBy,
+      compacted: headers.findLast(({ compacted }) => compacted !== undefined)?.compacted,
+      hashes: hashes.length === 0 ? undefined : hashes,
+      leases: leases.length === 0 ? undefined : Object.fromEntries(leases),
+      activity: sumActivity(headers.flatMap(({ activity = [] }) => activity)),
+    },
+    rows: {
+      bytes: Buffer.concat(members.map(({ rows }) => rows.bytes)),
+      lengths: Uint32Array.from(members.flatMap(({ rows }) => [...rows.lengths])),
+      tombstones: Buffer.concat(members.map(({ rows }) => rows.tombstones)),
+    },
+  };
+}
+
+/** @param entries in the order of their revisions */
+function sumActivity(entries: readonly SegmentActivity[]): SegmentActivity[] {
+  return Array.from(Map.groupBy(entries, ({ minute, kind }) => `${minute} ${kind}`).values(), (group) => {
+    const namespaces = new Map<string, number>();
+    for (const [name, count] of group.flatMap((each) => each.namespaces ?? []))
+      namespaces.set(name, (namespaces.get(name) ?? 0) + count);
+    const terminating = new Set(group.flatMap((each) => each.terminating ?? []));
+    return {
+      ...group[0]!,
+      written: group.reduce((sum, { written }) => sum + written, 0),
+      deleted: group.reduce((sum, { deleted }) => sum + deleted, 0),
+      firstDeletion: group.find(({ firstDeletion }) => firstDeletion !== undefined)?.firstDeletion,
+      firstUpdate: group.find(({ firstUpdate }) => firstUpdate !== undefined)?.firstUpdate,
+      namespaces: namespaces.size === 0 ? undefined : [...namespaces],
+      terminating: terminating.size === 0 ? undefined : [...terminating],
+    };
+  });
+}

@@ -1,0 +1,178 @@
+/*
+ * Stores the segments of one follower, and the roll-ups and header indexes that keep readers fast.
+ *
+ * Invariants:
+ * - A roll-up holds everything that was stored in its batch. If an upload fails, it may still have arrived, so its batch gets no roll-up.
+ * - Nothing depends on a roll-up or an index being written. They are uploaded in the background, and are not retried.
+ */
+import { describeError } from '@etcd-kloset/errors';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { type Batch, batchPrefix, fitsSeries, MAX_BATCHES, rollUpId } from '../format/change-log-names.ts';
+import { newTimestampedId, segmentIdOf, timeOfId } from '../format/object-names.ts';
+import { canRollUp, rollUp, type SegmentContent } from './roll-up.ts';
+import { type SegmentDescription } from './segment-schema.ts';
+import { putSegment } from './segment.ts';
+import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
+
+/** The default interval, so that the roll-ups are the change log that this interval gives. */
+const BATCH_MS = 60_000;
+const BATCH_BYTES = 8 * 1024 * 1024;
+/** A follower that has just started writes no index, because many of them may start at once. */
+const FIRST_INDEX_AFTER_MS = 5 * 60_000;
+
+export interface SegmentWriterOptions {
+  /** Whether segments are stored as recent segments, and rolled up. */
+  readonly rollsUp: boolean;
+  /** Called with the bytes of rows that wait for their roll-up. It returns true if they must be released early. */
+  readonly holdMemory?: ((bytes: number) => boolean) | undefined;
+  /** Called with the id of each stored object that has segments. A roll-up has no description, because it has no new changes. */
+  readonly onPut?: ((cluster: Cluster, id: string, description?: SegmentDescription) => void) | undefined;
+  readonly limitConcurrency?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
+  readonly warn?: ((sentence: string) => void) | undefined;
+}
+
+interface OpenBatch extends Batch {
+  readonly members: (SegmentContent & { readonly id: string })[];
+}
+
+export class SegmentWriter {
+  readonly #options: SegmentWriterOptions;
+  readonly #background = new Set<Promise<void>>();
+  readonly #stopped = new AbortController();
+  #batch: OpenBatch | undefined;
+  #isMemoryShort = false;
+  #nextIndexAtMs: number | undefined;
+  readonly #failing = new Set<string>();
+
+  constructor(options: SegmentWriterOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Stores a segment. Calls must not overlap.
+   *
+   * @param receivedAt the time in the segment's id
+   * @returns the segment's id
+   * @throws StorageError
+   */
+  async put(cluster: Cluster, content: SegmentContent, receivedAt: Date): Promise<string> {
+    if (!this.#options.rollsUp) {
+      const id = await putSegment(cluster, content.description, content.rows, receivedAt);
+      this.#options.onPut?.(cluster, id, content.description);
+      this.#indexIfDue(cluster, id);
+      return id;
+    }
+    const open = this.#batch;
+    const keepsSeries =
+      open !== undefined && fitsSeries(open.series, receivedAt) && open.number + 1 < MAX_BATCHES;
+    const full = keepsSeries && this.#fits(open, content, receivedAt) ? undefined : open;
+    const batch: OpenBatch = !keepsSeries
+      ? { series: newTimestampedId(receivedAt), number: 0, members: [] }
+      : full === undefined
+        ? open
+        : { series: open.series, number: open.number + 1, members: [] };
+    const rollUpOfFull = full && nameRollUp(full, !keepsSeries);
+    // A prune deletes the recent segments, so a batch names the roll-up before it as its predecessor.
+    const description =
+      full !== undefined && endsWith(full, content.description.previous)
+        ? { ...content.description, previous: rollUpOfFull }
+        : content.description;
+    const id = batchPrefix(batch) + newTimestampedId(receivedAt);
+    this.#batch = undefined;
+    try {
+      await putSegment(cluster, description, content.rows, receivedAt, id);
+      batch.members.push({ id, description, rows: content.rows });
+      this.#batch = batch;
+    } finally {
+      this.#isMemoryShort = this.#options.holdMemory?.(countBytes(this.#batch)) === true;
+      if (full !== undefined) this.#putRollUp(cluster, full, rollUpOfFull!);
+    }
+    this.#options.onPut?.(cluster, id, description);
+    return segmentIdOf(id);
+  }
+
+  /** Stores the last roll-up, and waits for the uploads in the background. */
+  async close(cluster: Cluster): Promise<void> {
+    this.#stopped.abort();
+    if (this.#batch !== undefined) this.#putRollUp(cluster, this.#batch, nameRollUp(this.#batch, true));
+    this.#batch = undefined;
+    await this.settle();
+  }
+
+  /** Waits for the uploads in the background. */
+  async settle(): Promise<void> {
+    while (this.#background.size > 0) await Promise.all(this.#background);
+  }
+
+  #fits(batch: OpenBatch, { description, rows }: SegmentContent, receivedAt: Date): boolean {
+    const { members } = batch;
+    return (
+      !this.#isMemoryShort &&
+      Math.abs(+receivedAt - +timeOfId(members[0]!.id)) < BATCH_MS &&
+      countBytes(batch) + rows.bytes.length <= BATCH_BYTES &&
+      endsWith(batch, description.previous) &&
+      canRollUp(
+        members.map((each) => each.description),
+        description,
+      )
+    );
+  }
+
+  #putRollUp(cluster: Cluster, { members }: OpenBatch, id: string): void {
+    this.#inBackground('a roll-up of the change log', async () => {
+      const { description, rows } = rollUp(members);
+      await putSegment(cluster, description, rows, timeOfId(id), id);
+      this.#options.onPut?.(cluster, id);
+      this.#indexIfDue(cluster, id);
+    });
+  }
+
+  /** @param id of the newest ordinary segment. The periods before it are complete. */
+  #indexIfDue(cluster: Cluster, id: string): void {
+    const { limitConcurrency = (work) => work() } = this.#options;
+    const { signal } = this.#stopped;
+    const timeMs = +timeOfId(id);
+    const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
+    // The minimum takes effect if the clock has been set back.
+    const dueAtMs = Math.min(this.#nextIndexAtMs ?? Infinity, endOfPeriod(timeMs + FIRST_INDEX_AFTER_MS));
+    this.#nextIndexAtMs = timeMs < dueAtMs ? dueAtMs : endOfPeriod(timeMs);
+    if (timeMs < dueAtMs || signal.aborted) return;
+    const index = async (): Promise<void> =>
+      indexNewPeriods(cluster, Math.min(timeMs, +(await cluster.store.storage.now())), signal);
+    this.#inBackground('an index of the change log', () =>
+      limitConcurrency(index).catch((error: unknown) => {
+        if (!signal.aborted) throw error;
+      }),
+    );
+  }
+
+  #inBackground(subject: string, work: () => Promise<void>): void {
+    const running = work()
+      .then(
+        () => void this.#failing.delete(subject),
+        (error: unknown) => {
+          if (!this.#failing.has(subject))
+            this.#options.warn?.(
+              `${subject} could not be stored. No change is lost, but restores may be slower until the next prune: ${describeError(error)}`,
+            );
+          this.#failing.add(subject);
+        },
+      )
+      .finally(() => this.#background.delete(running));
+    this.#background.add(running);
+  }
+}
+
+/** Like every segment, a roll-up has the time of its last revision. */
+function nameRollUp({ members }: OpenBatch, isLast: boolean): string {
+  const dated = members.findLast(({ description: { after, to } }) => to > after) ?? members.at(-1)!;
+  return rollUpId(dated.id, isLast);
+}
+
+function endsWith({ members }: OpenBatch, segment: string | undefined): boolean {
+  return segmentIdOf(members.at(-1)!.id) === segment;
+}
+
+function countBytes(batch: OpenBatch | undefined): number {
+  return batch?.members.reduce((sum, { rows }) => sum + rows.bytes.length, 0) ?? 0;
+}

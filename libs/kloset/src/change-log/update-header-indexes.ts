@@ -1,0 +1,124 @@
+/* Decides which periods get a header index, and writes them. A writer key or a maintenance key is enough. */
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { type Cluster, readPlainRecord } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { type IndexPeriod, periodOfIndex } from '../format/change-log-names.ts';
+import { isJoinedId, parseObjectName, snapshotName, timeOfId } from '../format/object-names.ts';
+import {
+  containsPeriod,
+  type IndexedSummary,
+  putHeaderIndex,
+  readCurrentIndexes,
+  selectCurrentIndexes,
+  toIndexEntry,
+} from './header-index.ts';
+import { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './list-change-log.ts';
+import { readHeadersByObject } from './segment-headers.ts';
+
+/** A reader of a week needs at most 7 + 3 + 5 + 3 indexes, and the headers of the last quarter of an hour. */
+const PERIODS_MS = [1440, 360, 60, 15].map((minutes) => minutes * 60_000);
+export const SHORTEST_INDEX_MS = PERIODS_MS.at(-1)!;
+const DAY_MS = PERIODS_MS[0]!;
+/** Fewer headers than this are not worth an index. */
+const MIN_HEADERS = 10;
+const READS_AT_ONCE = 8;
+
+/** Returns the longest period that includes a time and has ended. Periods begin at multiples of their length. */
+function findEndedPeriod(timeMs: number, nowMs: number): IndexPeriod | undefined {
+  return PERIODS_MS.map((lengthMs) => {
+    const fromMs = timeMs - (timeMs % lengthMs);
+    return { fromMs, untilMs: fromMs + lengthMs };
+  }).find(({ untilMs }) => untilMs <= nowMs);
+}
+
+/**
+ * Indexes the periods that have ended since the newest index, as a follower does. It looks back two days at most.
+ *
+ * @throws StorageError; the signal's reason
+ */
+export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal): Promise<void> {
+  const earliestMs = nowMs - (nowMs % DAY_MS) - DAY_MS;
+  const indexes = await listHeaderIndexes(cluster, earliestMs, signal);
+  const indexedUntilMs = indexes
+    .map(({ id }) => periodOfIndex(id).untilMs)
+    .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), earliestMs);
+  const first = findEndedPeriod(indexedUntilMs, nowMs);
+  if (first !== undefined) await writeIndexes(cluster, indexes, first.fromMs, nowMs, signal);
+}
+
+/**
+ * Writes an index for every period whose index lacks objects, as it does after a merge.
+ *
+ * @throws StorageError; the signal's reason
+ */
+export async function indexAllPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal): Promise<void> {
+  await writeIndexes(cluster, await listHeaderIndexes(cluster, 0, signal), 0, nowMs, signal);
+}
+
+async function writeIndexes(
+  cluster: Cluster,
+  indexes: readonly ListedSegment[],
+  sinceMs: number,
+  nowMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const objects = await listSegmentObjects(cluster, { sinceMs, signal });
+  let snapshots: readonly string[] | undefined;
+  for (const [fromMs, own] of Map.groupBy(
+    objects,
+    ({ id }) => findEndedPeriod(+timeOfId(id), nowMs)?.fromMs,
+  )) {
+    if (fromMs === undefined || own.length < (own.some(({ id }) => isJoinedId(id)) ? 2 : MIN_HEADERS))
+      continue;
+    const period = findEndedPeriod(fromMs, nowMs)!;
+    snapshots ??= await listSnapshotIds(cluster, signal);
+    const taken = snapshots.filter((id) => fromMs <= +timeOfId(id) && +timeOfId(id) < period.untilMs);
+    const inPeriod = indexes.filter(({ id }) => containsPeriod(period, periodOfIndex(id)));
+    await writeIndexIfStale(cluster, period, inPeriod, own, taken, signal);
+  }
+}
+
+async function listSnapshotIds(
+  { store, id: cluster }: Cluster,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const ids: string[] = [];
+  for await (const { name } of store.storage.list(snapshotName(cluster, ''), { signal })) {
+    const { kind, id } = parseObjectName(name);
+    if (kind === 'snapshot') ids.push(id);
+  }
+  return ids;
+}
+
+async function writeIndexIfStale(
+  cluster: Cluster,
+  period: IndexPeriod,
+  listed: readonly ListedSegment[],
+  objects: readonly ListedSegment[],
+  snapshotIds: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const indexes = await readCurrentIndexes(cluster, listed, signal);
+  const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(
+    ({ object, epoch, headers }) => toIndexEntry(object, epoch, headers),
+  );
+  if (entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
+  const known = new Map(indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])));
+  const readSummary = async (id: string): Promise<IndexedSummary[]> => {
+    if (known.has(id)) return [known.get(id)!];
+    const record = await ignoreObjectError(readPlainRecord(cluster, id), signal);
+    return record === undefined
+      ? []
+      : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
+  };
+  const snapshots = (await mapConcurrently(snapshotIds, READS_AT_ONCE, readSummary)).flat();
+  const [index] = indexes;
+  // A copy would ignore an index with a rotated key.
+  const isUpToDate =
+    indexes.length === 1 &&
+    index!.epoch >= cluster.ring.epoch &&
+    selectCurrentIndexes(listed).every(({ id }) => containsPeriod(periodOfIndex(id), period)) &&
+    entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
+    snapshots.every(({ id }) => known.has(id));
+  if (!isUpToDate) await putHeaderIndex(cluster, period, entries, snapshots, signal);
+}

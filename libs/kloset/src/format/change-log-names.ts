@@ -1,0 +1,98 @@
+/*
+ * The ids of recent segments, roll-ups and header indexes. An object's id is its name below the cluster's change-log prefix.
+ *
+ * Both folders sort before every timestamp, so a listing of the ordinary segments skips them without any cost.
+ */
+import { newTimestampedId, segmentIdOf, suffixOfId, timeOfId, timestampPrefix } from './object-names.ts';
+
+export const RECENT_FOLDER = '0-recent/';
+export const INDEX_FOLDER = '0-index/';
+/** Sorts after both folders, and before all other ids. */
+export const BEFORE_ORDINARY_IDS = '0-z';
+
+/** All segments in a series have a time in this period after the time of the series. */
+export const SERIES_MS = 3_600_000;
+export const MAX_BATCHES = 10_000;
+
+/** A batch is the recent segments that one roll-up replaces. A series is a folder with consecutive batches of one follower. */
+export interface Batch {
+  /** A timestamped id. */
+  readonly series: string;
+  readonly number: number;
+}
+
+export function isRecentId(id: string): boolean {
+  return id.startsWith(RECENT_FOLDER);
+}
+
+export function isIndexId(id: string): boolean {
+  return id.startsWith(INDEX_FOLDER);
+}
+
+export function seriesPrefix(series: string): string {
+  return `${RECENT_FOLDER}${series}/`;
+}
+
+export function batchPrefix({ series, number }: Batch): string {
+  return `${seriesPrefix(series)}${String(number).padStart(4, '0')}-`;
+}
+
+export function batchOfId(recentId: string): Batch {
+  const [, series, file] = recentId.split('/');
+  return { series: series!, number: Number(file!.slice(0, 4)) };
+}
+
+/** An odd number near 2^32 divided by the golden ratio. It spreads suffixes evenly, as a partial check requires. */
+const SUFFIX_STEP = 0x9e3779b9;
+
+/**
+ * Returns the last digits of a roll-up's id. A listing therefore shows which batches have a roll-up.
+ *
+ * @param isLast whether the series has no later batch
+ */
+export function rollUpSuffix({ series, number }: Batch, isLast: boolean): string {
+  const suffix = Number.parseInt(suffixOfId(series), 16) + (2 * number + (isLast ? 2 : 1)) * SUFFIX_STEP;
+  return (suffix % 2 ** 32).toString(16).padStart(8, '0');
+}
+
+/** @param member the id of the recent segment whose time the roll-up gets */
+export function rollUpId(member: string, isLast: boolean): string {
+  return timestampPrefix(segmentIdOf(member)) + rollUpSuffix(batchOfId(member), isLast);
+}
+
+/** Returns a function that finds the roll-up of a batch among segments. */
+export function createRollUpLookup<Segment extends { readonly id: string }>(
+  segments: readonly Segment[],
+): (batch: Batch) => { readonly rollUp: Segment; readonly isLast: boolean } | undefined {
+  const bySuffix = Map.groupBy(segments, ({ id }) => suffixOfId(id));
+  return (batch) => {
+    for (const isLast of [false, true]) {
+      const rollUp = bySuffix
+        .get(rollUpSuffix(batch, isLast))
+        ?.find(({ id }) => fitsSeries(batch.series, timeOfId(id)));
+      if (rollUp !== undefined) return { rollUp, isLast };
+    }
+    return undefined;
+  };
+}
+
+export function fitsSeries(series: string, time: Date): boolean {
+  const ageMs = +time - +timeOfId(series);
+  return ageMs >= 0 && ageMs < SERIES_MS;
+}
+
+/** The times from `fromMs` up to, but not including, `untilMs`. */
+export interface IndexPeriod {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export function newIndexId({ fromMs, untilMs }: IndexPeriod): string {
+  const minutes = (untilMs - fromMs) / 60_000;
+  return INDEX_FOLDER + newTimestampedId(new Date(untilMs)).replace('-', `-${minutes}-`);
+}
+
+export function periodOfIndex(id: string): IndexPeriod {
+  const untilMs = +timeOfId(id.slice(INDEX_FOLDER.length));
+  return { fromMs: untilMs - 60_000 * Number(id.split('-').at(-2)), untilMs };
+}
