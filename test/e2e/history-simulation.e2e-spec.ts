@@ -7,6 +7,10 @@ describe('the simulation of histories', () => {
     );
   });
 
+  it('finds no fault in 20 histories with short intervals', async () => {
+    expect(await runSimulation(['--seed', '5000000', '--histories', '20', '--shrink', '1'])).toMatch(/^20 histories, 0 failed/m);
+  });
+
   it('repeats a history exactly from its seed, whatever ran before it', async () => {
     const readLastLog = async (seed: number, histories: number): Promise<string | undefined> => {
       const output = await runSimulation(['--seed', String(seed), '--histories', String(histories), '--log']);

@@ -26,7 +26,14 @@ replaceGlobals();
 Error.stackTraceLimit = options.log ? 10 : 0;
 await (await import('./runtime/in-process-threads.ts')).loadThreads();
 const { describeEvent, generateHistory } = await import('./events.ts');
+const { addShortIntervals } = await import('./short-intervals.ts');
+const { FIRST_EXTENDED_SEED } = await import('./world.ts');
 const { runHistory, shrinkHistory } = await import('./run-history.ts');
+
+function generateEvents(seed: number): ReturnType<typeof generateHistory> {
+  const events = generateHistory(seed, Number(options.events));
+  return seed < FIRST_EXTENDED_SEED ? events : addShortIntervals(seed, events);
+}
 
 /** A list of seeds is run as it is. */
 const seedList = options.seed.split(',').map(Number);
@@ -36,7 +43,7 @@ let histories = 0;
 console.log(`Running histories from seed ${seedList[0]!} on.`);
 for (; histories < total && process.uptime() < 60 * Number(options.minutes); histories++) {
   const seed = seedList[histories] ?? seedList[0]! + histories;
-  const { violations, log, etcd } = await runHistory(seed, generateHistory(seed, Number(options.events)));
+  const { violations, log, etcd } = await runHistory(seed, generateEvents(seed));
   if (options.log && violations.length === 0) console.log(`seed ${seed}\n${log.join('\n')}`);
   if (violations.length > 0) console.log(`Seed ${seed} has failed.`);
   if (options.operations) console.log(`operations ${seed} ${JSON.stringify(etcd.operations)}`);
@@ -54,7 +61,7 @@ for (const [index, [rule, seeds]] of [...failingSeeds].entries()) {
   console.log(
     `\nFAILED: ${rule}\n  in ${seeds.length} histories, with --seed ${seeds.slice(0, 12).join(',')}`,
   );
-  const generated = generateHistory(seed, Number(options.events));
+  const generated = generateEvents(seed);
   const events = index < Number(options.shrink) ? await shrinkHistory(seed, generated, rule) : generated;
   const { violations, log } = await runHistory(seed, events);
   console.log(`  ${violations.find((each) => each.rule === rule)?.detail ?? 'The failure did not repeat.'}`);

@@ -1,6 +1,9 @@
 import { type Cluster, changeLogObjectName, putObject, readEncryptedSegment } from '@etcd-kloset/kloset';
 import { type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 
+/** For each target. A roll-up is stored right after a small segment, and a copy may take longer than a short interval. */
+const MAX_RUNNING_COPIES = 4;
+
 /**
  * Copies each new change-log segment to the replication targets at once, so that the latest changes exist in
  * more than one store. A segment that fails, or finds its target busy, is copied with the next snapshot.
@@ -9,10 +12,10 @@ export function createSegmentReplicator(
   { config, log, stores }: Pick<Boot, 'config' | 'log' | 'stores'>,
   { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
 ): (cluster: Cluster, id: string) => void {
-  const busy = new Set<string>();
+  const running = new Map<string, number>();
   const unavailableTargets = new Set<string>();
   const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
-    busy.add(to);
+    
     try {
       const target = await stores.openWithoutKey(to);
       await putObject(target, changeLogObjectName(cluster.id, id), await readEncryptedSegment(cluster, id));
@@ -26,12 +29,14 @@ export function createSegmentReplicator(
           error,
         });
       unavailableTargets.add(to);
-    } finally {
-      busy.delete(to);
     }
   };
   return (cluster, id) => {
-    for (const to of config.stores[store]?.replicateTo ?? [])
-      if (!busy.has(to)) void copySegmentToTarget(to, cluster, id);
+    for (const to of config.stores[store]?.replicateTo ?? []) {
+      const count = running.get(to) ?? 0;
+      if (count >= MAX_RUNNING_COPIES) continue;
+      running.set(to, count + 1);
+      void copySegmentToTarget(to, cluster, id).finally(() => running.set(to, running.get(to)! - 1));
+    }
   };
 }

@@ -10,7 +10,7 @@
 import { findDataLoss } from '@etcd-kloset/change-log';
 import {
   type Cluster,
-  confirmIndexedSummary,
+  chooseConfirmedPoint,
   findSnapshot,
   ignoreObjectError,
   type KeyRing,
@@ -19,7 +19,7 @@ import {
   requireCluster,
   type SnapshotSummary,
   type Store,
-  withReadMemo,
+  withRestoreMemo,
 } from '@etcd-kloset/kloset';
 import { describeSnapshotOrigin, findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
 import { resolveNewestWrite } from './resolve-newest-write.ts';
@@ -80,11 +80,11 @@ export async function resolveRestorePoint(
   request: RestorePointRequest,
   signal?: AbortSignal,
 ): Promise<RestorePoint> {
-  const remembering = { ...opened, store: withReadMemo(opened.store) };
-  const point = await resolveOnce(remembering, request, signal);
-  return (await confirmIndexedSummary(point.cluster, point.snapshot))
-    ? point
-    : resolveOnce(remembering, request, signal);
+  const store = withRestoreMemo(opened.store);
+  const choose = () => resolveOnce({ store, ring: opened.ring }, request, signal);
+  const point = await chooseConfirmedPoint(store, request.time, choose, signal);
+  // The caller may write through the cluster, or keep it for long, so it gets its own handle back.
+  return { ...point, cluster: { ...point.cluster, store: opened.store } };
 }
 
 async function resolveOnce(

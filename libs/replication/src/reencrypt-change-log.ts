@@ -53,7 +53,7 @@ export async function reencryptChangeLog(
           warn?.(
             `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
           ),
-        'objects',
+        
       ),
       LIMITS,
       async (head) => {

@@ -16,7 +16,7 @@ import {
   readSegmentsAfter,
   readSummary,
   type Store,
-  withReadMemo,
+  withRestoreMemo, chooseConfirmedPoint,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
@@ -77,7 +77,7 @@ export async function selectRestorePoint(
   signal?: AbortSignal,
 ): Promise<SelectedPoint> {
   const { reference, cluster, time } = request;
-  const openedStore = { store: withReadMemo(store), ring };
+  const openedStore = { store: withRestoreMemo(store), ring };
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? request.revision) !== undefined;
   const resolved =
@@ -97,6 +97,10 @@ export async function selectRestorePoint(
   const deleted = isLatest ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal) : 0;
   if (deleted > 0) warnings.push(describeDeletedBackups(deleted));
   const { revision } = resolved ?? request;
+  if (resolved === undefined && revision !== undefined) {
+    const named = { cluster: base.cluster, snapshot: base.summary.id, revision };
+    await chooseConfirmedPoint(openedStore.store, undefined, () => Promise.resolve(named), signal);
+  }
   const notes =
     resolved?.at === undefined || time === undefined ? [] : [describeRevisionAtTime(time, resolved.at)];
 

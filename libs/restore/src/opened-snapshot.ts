@@ -12,7 +12,7 @@ import {
   type Store,
   createTableLoader,
   withLiveMap,
-  readSegmentHeaders,
+  readSegmentHeaders, LEASE_LOOKBACK_MS,
   readSegmentsAfter,
   SKEW_MS,
   type StoredSegment,
@@ -235,8 +235,6 @@ export async function deriveSnapshotAtRevision(
 
 /** A little more than an hour of a busy cluster. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
-/** How long before a snapshot the change log is searched for leases that ended before the snapshot was taken. */
-const LEASE_LOOKBACK_MS = 2 * 60 * 60_000;
 
 /** Compacts the replayed state as etcd had it at that revision. Otherwise a day of changes could exceed etcd's quota. */
 async function replayForRestore(

@@ -2,6 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { findNewestWriteAfterSnapshot, resolveRestorePoint } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
+import { withRestoreMemo } from '@etcd-kloset/kloset';
 import { deriveSnapshotAtRevision, openSnapshot, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { type RawRow, readKeyBucket } from '../model/encoding.ts';
 import { type State, statesAfter } from '../model/etcd-model.ts';
@@ -29,11 +30,11 @@ export interface Refused {
 
 export async function restore(
   world: World,
-  { store, keys }: SimulatedStore,
+  { store: plainStore, keys }: SimulatedStore,
   question: Question,
 ): Promise<Restored | Refused> {
   const { snapshot: reference = 'latest', time, revision } = question;
-  const ring = keys.owner;
+  const [store, ring] = [withRestoreMemo(plainStore), keys.owner];
   try {
     const point = await resolveRestorePoint(
       { store, ring },

@@ -3,7 +3,7 @@ import { type CheckResult } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
-import { compareAge, findRestorableStates, type Piece, type StoredPiece } from './inventory.ts';
+import { compareAge, findRestorableStates, idOfObject, type Piece, type StoredPiece } from './inventory.ts';
 import { StoreFacts } from './store-facts.ts';
 
 /** Runs a command. @returns whether it was the only one, and no object was damaged meanwhile */
@@ -128,7 +128,7 @@ export async function expectRepaired(
   const { primary, copy } = world.stores;
   const [before, startedAt] = [new StoreFacts(world, primary), scheduler.now];
   const inCopy = world.inventory.list(copy).filter(({ isIntact, kind }) => isIntact && kind === 'segment');
-  const lostIds = findLostSegments(before).map(({ name }) => name.split('/').at(-1));
+  const lostIds = findLostSegments(before).map(({ name }) => idOfObject(name));
   primary.repairedAt = Infinity;
   const wasAlone = await runsAlone(world, command).finally(() => (primary.repairedAt = scheduler.now));
   if (!wasAlone) return;
@@ -157,7 +157,7 @@ function looksExpired({ pieces, livePieces }: StoreFacts, lost: Piece): boolean 
 function findLostSegments(facts: StoreFacts) {
   const { world, store, pieces } = facts;
   return store.storage.written.filter(({ name, damagedAt }) => {
-    const lost = world.inventory.pieces.get(name.split('/').at(-1)!);
+    const lost = world.inventory.pieces.get(idOfObject(name));
     if (damagedAt === undefined || store.storage.objects.has(name) || lost?.kind !== 'segment') return false;
     if (looksExpired(facts, lost)) return false;
     const [now, repaired] = [

@@ -63,7 +63,7 @@ export class Inventory {
 
   record(world: World, store: SimulatedStore, object: StoredObject): void {
     const { name, bytes, modified } = object;
-    const [id, arrivedAt] = [name.split('/').at(-1)!, modified.getTime()];
+    const [id, arrivedAt] = [idOfObject(name), modified.getTime()];
     if (name.includes('/snapshots/')) {
       const record = parseSnapshotRecord(bytes, name);
       const folder = name.slice(0, name.indexOf('/snapshots/'));
@@ -133,6 +133,11 @@ export class Inventory {
     }
     return [...found.values()].sort(compareAge);
   }
+}
+
+/** The name of a recent segment has the number of its batch before the id. */
+export function idOfObject(name: string): string {
+  return name.split('/').at(-1)!.replace(/^\d{4}-/, '');
 }
 
 export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era' | 'state'>): number {

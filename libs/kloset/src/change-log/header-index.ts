@@ -4,14 +4,16 @@
  * Invariants:
  * - An index only replaces reads. The listing decides which objects exist, and a reader reads every listed object that no index has.
  * - An index that is missing, corrupt or written with a revoked key therefore makes a reader slower, but changes no result.
+ * - A writer key can forge an index. Commands that change a store use none, and a restore verifies them (see confirm-restore-point.ts).
  */
+import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
 import { type IndexPeriod, newIndexId, periodOfIndex } from '../format/change-log-names.ts';
-import { changeLogObjectName } from '../format/object-names.ts';
+import { changeLogObjectName, FOLLOWED_PREFIX, markerName } from '../format/object-names.ts';
 import { hasTooManyElements, parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
@@ -21,6 +23,8 @@ import { readObject, type SizeRange } from '../store/read-object.ts';
 import { type ListedSegment, listHeaderIndexes } from './list-change-log.ts';
 import { headerSchema } from './segment-schema.ts';
 import { type StoredSegment } from './segment.ts';
+import { readLastCheckReport } from '../check/check-reports.ts';
+import { listIds } from '../store/list-ids.ts';
 
 const count = z.int().nonnegative();
 const epoch = z.int().positive();
@@ -66,9 +70,11 @@ export interface HeaderIndex {
 
 const INDEX_BYTES: SizeRange = { usual: 8 * 1024 * 1024, most: MAX_UNPACKED_BYTES };
 const READS_AT_ONCE = 16;
+/** Drill reports share the folder with those of checks. */
+const MAX_REPORTS_READ = 10;
 
 /** Keeps only the last entry of `times` if `writeTimes` has the same information. */
-export function withoutRedundantTimes<Header extends Pick<StoredSegment, 'times' | 'writeTimes'>>(
+function withoutRedundantTimes<Header extends Pick<StoredSegment, 'times' | 'writeTimes'>>(
   header: Header,
 ): Header {
   return header.writeTimes === undefined || header.times.length < 2
@@ -112,6 +118,15 @@ export function fromIndexEntry(
         readActivity: () => readActivity(id),
       }),
   );
+}
+
+/** The order of JSON fields does not change the digest. */
+export function digestIndexEntry(entry: IndexEntry): string {
+  const sortFields = (_key: string, value: unknown): unknown =>
+    value instanceof Object && !Array.isArray(value)
+      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value;
+  return hash('sha256', JSON.stringify(entry, sortFields), 'base64');
 }
 
 /** @returns false if the content is too large for one index */
@@ -169,7 +184,7 @@ export function openHeaderIndex({ ring, id: cluster }: Cluster, id: string, byte
 }
 
 /** @returns undefined if the index cannot be used */
-export function readHeaderIndex(
+function readHeaderIndex(
   cluster: Cluster,
   { id, modified }: ListedSegment,
   signal: AbortSignal | undefined,
@@ -228,21 +243,24 @@ export async function readCurrentIndexes(
   }
 }
 
-/** Reads the indexes of the time from `sinceMs` on. @throws StorageError; the signal's reason */
-export async function readIndexesSince(
-  cluster: Cluster,
-  sinceMs: number,
-  signal: AbortSignal | undefined,
-): Promise<HeaderIndex[]> {
+/**
+ * Reads the indexes of the time from `sinceMs` on, if the handle may use any.
+ *
+ * @throws StorageError; the signal's reason
+ */
+export async function readIndexesSince(cluster: Cluster, sinceMs: number, signal: AbortSignal | undefined): Promise<HeaderIndex[]> {
   const { store, id } = cluster;
-  const listing =
-    store.memo === undefined
-      ? listHeaderIndexes(cluster, sinceMs, signal)
-      : readOnce(store, `indexes ${id}`, () => listHeaderIndexes(cluster, 0, signal));
-  const listed = (await ignoreObjectError(listing, signal)) ?? [];
-  return readCurrentIndexes(
-    cluster,
-    listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs),
-    signal,
-  );
+  if (store.memo?.usesIndexes !== true) return [];
+  const listed = await readOnce(store, `indexes ${id}`, async () => {
+    const all = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
+    return all.length === 0 || (await hasKnownCorruption(cluster, signal)) ? [] : all;
+  });
+  return readCurrentIndexes(cluster, listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs), signal);
+}
+
+/** After a check has found a corrupt header or a wrong index, an index would contradict the objects. */
+async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
+  const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
+  const { found = [], problems = 0 } = (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
+  return problems > found.length || found.some(({ object, problem }) => object.startsWith(FOLLOWED_PREFIX) && problem !== 'missing');
 }

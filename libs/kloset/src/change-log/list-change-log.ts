@@ -98,11 +98,19 @@ export async function listSegmentObjects(
   cluster: Place,
   { sinceMs = 0, signal }: { readonly sinceMs?: number; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<readonly ListedSegment[]> {
+  return (await listChangeLog(cluster, sinceMs, signal)).objects;
+}
+
+/** Like {@link listSegmentObjects}. It also returns the series that may have segments since that time. */
+export async function listChangeLog(cluster: Place, sinceMs: number, signal: AbortSignal | undefined): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
   // The recent segments are listed last. A roll-up that is written in between then hides nothing.
   const ordinary = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
-  const recent = await listUncoveredSegments(cluster, ordinary, sinceMs, signal);
+  const series = (await listSeries(cluster, signal)).filter((each) => +timeOfId(each) + SERIES_MS > sinceMs);
+  const recent = series.length === 0 ? [] : await listUncoveredSegments(cluster, series, ordinary, signal);
+  const { memo } = cluster.store;
+  if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
   const boundary = idBoundary(sinceMs);
-  return sortBySegmentId([...ordinary, ...recent].filter(({ id }) => segmentIdOf(id) > boundary));
+  return { objects: sortBySegmentId([...ordinary, ...recent].filter(({ id }) => segmentIdOf(id) > boundary)), series };
 }
 
 export function sortBySegmentId(objects: readonly ListedSegment[]): ListedSegment[] {
@@ -121,8 +129,8 @@ async function listOrdinaryObjects(
   sinceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<readonly ListedSegment[]> {
-  const { memo } = cluster.store;
-  const [key, after, listedAtMs] = [`listing ${cluster.id}`, idBoundary(sinceMs), Date.now()];
+  const memo = cluster.store.memo?.listings;
+ const [key, after, listedAtMs] = [cluster.id, idBoundary(sinceMs), Date.now()];
   const earlier = memo?.get(key) as EarlierListing | undefined;
   if (earlier === undefined) {
     const objects = await listFolder(cluster, '', { after, signal });
@@ -152,16 +160,9 @@ export async function listSeries({ store, id }: Place, signal: AbortSignal | und
 /**
  * Lists the recent segments that have no roll-up. A series whose roll-ups all exist costs no request.
  *
- * @param ordinary the objects from an hour before `sinceMs` on
+ * @param ordinary the objects from the time of the first series on
  */
-async function listUncoveredSegments(
-  cluster: Place,
-  ordinary: readonly ListedSegment[],
-  sinceMs: number,
-  signal: AbortSignal | undefined,
-): Promise<ListedSegment[]> {
-  const all = (await listSeries(cluster, signal)).filter((series) => +timeOfId(series) + SERIES_MS > sinceMs);
-  if (all.length === 0) return [];
+async function listUncoveredSegments(cluster: Place, all: readonly string[], ordinary: readonly ListedSegment[], signal: AbortSignal | undefined): Promise<ListedSegment[]> {
   const findRollUp = createRollUpLookup(ordinary);
   const listOneSeries = async (series: string): Promise<ListedSegment[]> => {
     let number = 0;
@@ -179,14 +180,15 @@ async function listUncoveredSegments(
 /** Lists the recent segments that a roll-up has replaced, if a prune has not deleted them yet. */
 export async function listSegmentsBehindRollUps(
   cluster: Place,
-  rollUps: readonly ListedSegment[],
+  allSeries: readonly string[],
+ rollUps: readonly { readonly id: string }[],
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
   if (rollUps.length === 0) return [];
   const findRollUp = createRollUpLookup(rollUps);
   const mayHaveOne = (series: string): boolean => rollUps.some(({ id }) => fitsSeries(series, timeOfId(id)));
   const listed = await mapConcurrently(
-    (await listSeries(cluster, signal)).filter(mayHaveOne),
+    allSeries.filter(mayHaveOne),
     SERIES_AT_ONCE,
     (series) => listFolder(cluster, seriesPrefix(series), { signal }),
   );

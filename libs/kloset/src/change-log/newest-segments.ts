@@ -2,7 +2,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { isObservation } from './history-evidence.ts';
 import { outlineSegment, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
-import { readHeadersOfObject } from './segment-headers.ts';
+import { readHeadersOfObject } from './object-headers.ts';
 import { listSegmentObjects } from './list-change-log.ts';
 
 /** Several followers may store the same revisions, so the newest object alone may not end the change log. */

@@ -10,6 +10,7 @@ import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { type ListedSegment, listSegmentObjects } from './list-change-log.ts';
+import { findHeldObject, holdObject } from '../store/read-memo.ts';
 
 /** The requests are small, so latency dominates their time. */
 const AT_ONCE = 8;
@@ -74,6 +75,9 @@ export async function readHeaderBytes(
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
   const name = changeLogObjectName(cluster, id);
+  // A replay of the newest writes would otherwise read each of these small objects twice.
+  const held = isRecentId(id) && size <= FIRST_BYTES.recent ? holdObject(store, name, size, signal) : findHeldObject(store, name);
+  if (held !== undefined) return held;
   const most = Math.min(size, SEGMENT_BYTES.most);
   const read = (offset: number, end: number): Promise<Buffer> =>
     store.storage.get(name, { offset, length: Math.min(end, most) - offset }, { signal });

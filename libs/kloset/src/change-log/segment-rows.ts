@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
-import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { TRAILER_BYTES, verifyChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
   type Segment,
@@ -12,10 +12,11 @@ import {
   openSegmentHeader,
   requireChunkMatchesHeader,
 } from './segment.ts';
-import { readHeadersOfObject } from './segment-headers.ts';
+import { readHeadersOfObject } from './object-headers.ts';
 import { verifyAndListJoinedSegments } from './joined-segments.ts';
 import { listObjectsOfHour } from './list-change-log.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
+import { holdObject } from '../store/read-memo.ts';
 
 /** Adjacent segments are read with one request of up to this size. */
 const TOGETHER_BYTES = 2 * 1024 * 1024;
@@ -97,8 +98,15 @@ async function readAdjacentChunks(
     const start = head.rows.offset - offset;
     const chunk = all?.subarray(start, start + head.rows.size);
     if (chunk !== undefined && hash('sha256', chunk, 'hex') === head.digest) return chunk;
-    return ignoreObjectError(readSegmentRows(cluster, head, signal), signal);
+    return readRowsIfIntact(cluster, head, signal);
   });
+}
+
+/** Like {@link readSegmentRows}, but returns undefined for a corrupt segment, and records that in the handle's memo. */
+export async function readRowsIfIntact(cluster: Cluster, head: Omit<StoredSegment, 'times'>, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> {
+  const chunk = await ignoreObjectError(readSegmentRows(cluster, head, signal), signal);
+  if (chunk === undefined) cluster.store.memo?.corruptDigests.add(head.digest);
+  return chunk;
 }
 
 async function readChunkAtKnownOffset(
@@ -108,12 +116,11 @@ async function readChunkAtKnownOffset(
 ): Promise<Uint8Array> {
   const { object, offset, size: length } = head.rows;
   const name = changeLogObjectName(id, object);
-  const remembered = (store.memo?.get(name) as Uint8Array | undefined)?.subarray(offset, offset + length);
-  const chunk =
-    remembered ??
-    (await withMemoryBudget(store.storage.url, length, () =>
-      store.storage.get(name, { offset, length }, { signal }),
-    ));
+  const held = isJoinedId(object) ? undefined : await holdObject(store, name, offset + length + TRAILER_BYTES, signal);
+  // The chunk is copied, because its buffer may be transferred to another thread.
+  const chunk = held === undefined
+    ? await withMemoryBudget(store.storage.url, length, () => store.storage.get(name, { offset, length }, { signal }))
+    : new Uint8Array(held.subarray(offset, offset + length));
   requireChunkMatchesHeader(head, chunk, name);
   return chunk;
 }

@@ -7,7 +7,7 @@ import { withReadMemo } from '../store/read-memo.ts';
 import { putHeaderIndex, toIndexEntry } from './header-index.ts';
 import { listSegmentObjects } from './list-change-log.ts';
 import { readSegmentOutlines } from './segment-header-summaries.ts';
-import { readHeadersOfObject } from './segment-headers.ts';
+import { readHeadersOfObject } from './object-headers.ts';
 import { SegmentWriter } from './segment-writer.ts';
 import { encodeWriteTimes } from './write-times.ts';
 

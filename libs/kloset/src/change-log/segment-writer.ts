@@ -28,7 +28,9 @@ export interface SegmentWriterOptions {
   /** Called with the id of each stored object that has segments. A roll-up has no description, because it has no new changes. */
   readonly onPut?: ((cluster: Cluster, id: string, description?: SegmentDescription) => void) | undefined;
   readonly limitConcurrency?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
-  readonly warn?: ((sentence: string) => void) | undefined;
+  /** Stops the writing of indexes. */
+ readonly signal?: AbortSignal | undefined;
+ readonly warn?: ((sentence: string) => void) | undefined;
 }
 
 interface OpenBatch extends Batch {
@@ -38,7 +40,7 @@ interface OpenBatch extends Batch {
 export class SegmentWriter {
   readonly #options: SegmentWriterOptions;
   readonly #background = new Set<Promise<void>>();
-  readonly #stopped = new AbortController();
+  
   #batch: OpenBatch | undefined;
   #isMemoryShort = false;
   #nextIndexAtMs: number | undefined;
@@ -93,7 +95,7 @@ export class SegmentWriter {
 
   /** Stores the last roll-up, and waits for the uploads in the background. */
   async close(cluster: Cluster): Promise<void> {
-    this.#stopped.abort();
+    
     if (this.#batch !== undefined) this.#putRollUp(cluster, this.#batch, nameRollUp(this.#batch, true));
     this.#batch = undefined;
     await this.settle();
@@ -129,8 +131,7 @@ export class SegmentWriter {
 
   /** @param id of the newest ordinary segment. The periods before it are complete. */
   #indexIfDue(cluster: Cluster, id: string): void {
-    const { limitConcurrency = (work) => work() } = this.#options;
-    const { signal } = this.#stopped;
+    const { limitConcurrency = (work) => work(), signal = new AbortController().signal } = this.#options;
     const timeMs = +timeOfId(id);
     const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
     // The minimum takes effect if the clock has been set back.

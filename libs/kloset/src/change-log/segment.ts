@@ -20,6 +20,7 @@ import { compressWithSize, decompressWithSize } from '../objects/metadata-object
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SizeRange, SMALL_BYTES } from '../store/read-object.ts';
 import { descriptionSchema, headerSchema, type SegmentDescription } from './segment-schema.ts';
+import { newRetractionId } from '../format/change-log-names.ts';
 
 /** The decrypted header of a stored segment. */
 export interface SegmentHeader extends Readonly<Omit<z.infer<typeof headerSchema>, 'format' | 'chunk'>> {
@@ -121,12 +122,8 @@ export function putRetraction(
   { etcdCluster, timeline }: Pick<SegmentDescription, 'etcdCluster' | 'timeline'>,
   missed: [after: number, before: number],
 ): Promise<string> {
-  return putSegment(
-    cluster,
-    { etcdCluster, timeline, after: missed[0], to: missed[0], times: [], missed },
-    NO_ROWS,
-    new Date(),
-  );
+  const now = new Date();
+ return putSegment(cluster, { etcdCluster, timeline, after: missed[0], to: missed[0], times: [], missed }, NO_ROWS, now, newRetractionId(now));
 }
 
 function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array | undefined {

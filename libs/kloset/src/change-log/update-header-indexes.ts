@@ -3,10 +3,10 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readPlainRecord } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type IndexPeriod, periodOfIndex } from '../format/change-log-names.ts';
-import { isJoinedId, parseObjectName, snapshotName, timeOfId } from '../format/object-names.ts';
+import { isJoinedId,  snapshotName, timeOfId } from '../format/object-names.ts';
 import {
   containsPeriod,
-  type IndexedSummary,
+  type HeaderIndex, type IndexedSummary, type IndexEntry,
   putHeaderIndex,
   readCurrentIndexes,
   selectCurrentIndexes,
@@ -14,6 +14,7 @@ import {
 } from './header-index.ts';
 import { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './list-change-log.ts';
 import { readHeadersByObject } from './segment-headers.ts';
+import { listIds } from '../store/list-ids.ts';
 
 /** A reader of a week needs at most 7 + 3 + 5 + 3 indexes, and the headers of the last quarter of an hour. */
 const PERIODS_MS = [1440, 360, 60, 15].map((minutes) => minutes * 60_000);
@@ -22,6 +23,9 @@ const DAY_MS = PERIODS_MS[0]!;
 /** Fewer headers than this are not worth an index. */
 const MIN_HEADERS = 10;
 const READS_AT_ONCE = 8;
+
+/** A follower combines earlier indexes, which saves it a day of reads. A prune reads the objects, so that it never repeats a wrong entry. */
+type Source = 'indexes' | 'objects';
 
 /** Returns the longest period that includes a time and has ended. Periods begin at multiples of their length. */
 function findEndedPeriod(timeMs: number, nowMs: number): IndexPeriod | undefined {
@@ -43,7 +47,7 @@ export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: 
     .map(({ id }) => periodOfIndex(id).untilMs)
     .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), earliestMs);
   const first = findEndedPeriod(indexedUntilMs, nowMs);
-  if (first !== undefined) await writeIndexes(cluster, indexes, first.fromMs, nowMs, signal);
+  if (first !== undefined) await writeIndexes(cluster, indexes, first.fromMs, nowMs, 'indexes', signal);
 }
 
 /**
@@ -52,14 +56,13 @@ export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: 
  * @throws StorageError; the signal's reason
  */
 export async function indexAllPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal): Promise<void> {
-  await writeIndexes(cluster, await listHeaderIndexes(cluster, 0, signal), 0, nowMs, signal);
+  await writeIndexes(cluster, await listHeaderIndexes(cluster, 0, signal), 0, nowMs, 'objects', signal);
 }
 
 async function writeIndexes(
   cluster: Cluster,
   indexes: readonly ListedSegment[],
-  sinceMs: number,
-  nowMs: number,
+  sinceMs: number, nowMs: number, source: Source,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const objects = await listSegmentObjects(cluster, { sinceMs, signal });
@@ -71,54 +74,43 @@ async function writeIndexes(
     if (fromMs === undefined || own.length < (own.some(({ id }) => isJoinedId(id)) ? 2 : MIN_HEADERS))
       continue;
     const period = findEndedPeriod(fromMs, nowMs)!;
-    snapshots ??= await listSnapshotIds(cluster, signal);
+    snapshots ??= await listIds(cluster.store, snapshotName(cluster.id, ''), signal);
     const taken = snapshots.filter((id) => fromMs <= +timeOfId(id) && +timeOfId(id) < period.untilMs);
     const inPeriod = indexes.filter(({ id }) => containsPeriod(period, periodOfIndex(id)));
-    await writeIndexIfStale(cluster, period, inPeriod, own, taken, signal);
+    await writeIndexIfStale(cluster, { period, objects: own, snapshotIds: taken }, inPeriod, source, signal);
   }
 }
 
-async function listSnapshotIds(
-  { store, id: cluster }: Cluster,
-  signal: AbortSignal | undefined,
-): Promise<string[]> {
-  const ids: string[] = [];
-  for await (const { name } of store.storage.list(snapshotName(cluster, ''), { signal })) {
-    const { kind, id } = parseObjectName(name);
-    if (kind === 'snapshot') ids.push(id);
-  }
-  return ids;
+interface PeriodContent {
+  readonly period: IndexPeriod;
+  readonly objects: readonly ListedSegment[];
+  readonly snapshotIds: readonly string[];
 }
 
-async function writeIndexIfStale(
-  cluster: Cluster,
-  period: IndexPeriod,
-  listed: readonly ListedSegment[],
-  objects: readonly ListedSegment[],
-  snapshotIds: readonly string[],
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const indexes = await readCurrentIndexes(cluster, listed, signal);
-  const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(
-    ({ object, epoch, headers }) => toIndexEntry(object, epoch, headers),
-  );
-  if (entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
+async function writeIndexIfStale(cluster: Cluster, content: PeriodContent, listed: readonly ListedSegment[], source: Source, signal: AbortSignal | undefined): Promise<void> {
+  const { period } = content;
+  // A rotated key may have been stolen, and a copy would ignore its indexes.
+  const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(({ epoch }) => epoch >= cluster.ring.epoch);
+  const found = await collectEntries(cluster, content, indexes, signal);
+  if (found.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
+  const [index] = indexes;
+  const isUpToDate =
+    indexes.length === 1 &&
+    selectCurrentIndexes(listed).every(({ id }) => containsPeriod(periodOfIndex(id), period)) &&
+    found.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
+    found.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
+  if (isUpToDate) return;
+  const { entries, snapshots } = source === 'objects' && indexes.length > 0 ? await collectEntries(cluster, content, [], signal) : found;
+  await putHeaderIndex(cluster, period, entries, snapshots, signal);
+}
+
+async function collectEntries(cluster: Cluster, { objects, snapshotIds }: PeriodContent, indexes: readonly HeaderIndex[], signal: AbortSignal | undefined): Promise<{ readonly entries: IndexEntry[]; readonly snapshots: IndexedSummary[] }> {
+  const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(({ object, epoch, headers }) => toIndexEntry(object, epoch, headers));
   const known = new Map(indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])));
   const readSummary = async (id: string): Promise<IndexedSummary[]> => {
     if (known.has(id)) return [known.get(id)!];
     const record = await ignoreObjectError(readPlainRecord(cluster, id), signal);
-    return record === undefined
-      ? []
-      : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
+    return record === undefined ? [] : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
   };
-  const snapshots = (await mapConcurrently(snapshotIds, READS_AT_ONCE, readSummary)).flat();
-  const [index] = indexes;
-  // A copy would ignore an index with a rotated key.
-  const isUpToDate =
-    indexes.length === 1 &&
-    index!.epoch >= cluster.ring.epoch &&
-    selectCurrentIndexes(listed).every(({ id }) => containsPeriod(periodOfIndex(id), period)) &&
-    entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
-    snapshots.every(({ id }) => known.has(id));
-  if (!isUpToDate) await putHeaderIndex(cluster, period, entries, snapshots, signal);
+  return { entries, snapshots: (await mapConcurrently(snapshotIds, READS_AT_ONCE, readSummary)).flat() };
 }

@@ -14,8 +14,8 @@ import {
   type SnapshotExtent,
 } from '../change-log/change-log-holes.ts';
 import { isObservation } from '../change-log/history-evidence.ts';
-import { decodeValidHeaders, readHeadersOfObject } from '../change-log/segment-headers.ts';
-import { toIndexEntry } from '../change-log/header-index.ts';
+import { decodeValidHeaders, readHeadersOfObject } from '../change-log/object-headers.ts';
+import { digestIndexEntry, toIndexEntry } from '../change-log/header-index.ts';
 import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-change-log.ts';
 import { magicOfId, sortUniqueById } from '../change-log/segment-objects.ts';
 import { openSegments, readRowsOfSegments } from '../change-log/segment-rows.ts';
@@ -23,7 +23,7 @@ import { checkSmallObjects } from './check-objects.ts';
 import { addFinding, type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
 import { catchFinding, isFinding } from './findings.ts';
 import { listDeletedSegments } from './list-store-contents.ts';
-import { checkHeaderIndexes, digestIndexEntry } from './check-header-indexes.ts';
+import { checkHeaderIndexes } from './check-header-indexes.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 import { decodeHeader } from '../objects/header.ts';
 
@@ -70,9 +70,9 @@ export async function checkChangeLog(
       const opened = openSegments(cluster, each, bytes);
       if (options.readData === true) for (const found of opened) requireDecodableSegmentRows(cluster, found);
       const valid = decodeValidHeaders(cluster, listedAs.get(each)!, bytes);
-      if (indexes.length > 0) {
+      if (indexes.length > 0 && valid.length === opened.length) {
         const entry = toIndexEntry(listedAs.get(each)!, decodeHeader(magicOfId(each), bytes, each), valid);
-        for (const [key, digest] of digestIndexEntry(entry)) digests.set(key, digest);
+        digests.set(`${entry.id} ${entry.size}`, digestIndexEntry(entry));
       }
       if (valid.length < opened.length) ignored++;
       const validIds = new Set(valid.map((header) => header.id));

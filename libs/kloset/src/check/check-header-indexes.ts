@@ -1,7 +1,6 @@
-import { hash } from 'node:crypto';
+
 import {
-  fromIndexEntry,
-  type IndexEntry,
+  digestIndexEntry, fromIndexEntry,
   openHeaderIndex,
   toIndexEntry,
 } from '../change-log/header-index.ts';
@@ -12,22 +11,10 @@ import { changeLogObjectName } from '../format/object-names.ts';
 import { checkSmallObjects } from './check-objects.ts';
 import { type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
 
-/** Returns a digest of each segment in an entry, by a key that identifies it. The order of JSON fields does not matter. */
-export function digestIndexEntry({ id, size, epoch, segments }: IndexEntry): [string, string][] {
-  const sortFields = (_key: string, value: unknown): unknown =>
-    value instanceof Object && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value;
-  return segments.map((each) => [
-    `${id} ${size} ${each.id}`,
-    hash('sha256', JSON.stringify([epoch, each], sortFields), 'base64'),
-  ]);
-}
-
 /**
  * Checks header indexes, and verifies them against the headers that this check has read.
  *
- * @param digests see {@link digestIndexEntry}
+ * @param digests of the entries that describe the intact objects, by id and size
  */
 export async function checkHeaderIndexes(
   check: ClusterCheck,
@@ -45,7 +32,7 @@ export async function checkHeaderIndexes(
         const claimed = digestIndexEntry(
           toIndexEntry(object, entry.epoch, fromIndexEntry(index, entry, object)),
         );
-        if (claimed.every(([key, digest]) => (digests.get(key) ?? digest) === digest)) continue;
+        if ((digests.get(`${entry.id} ${entry.size}`) ?? claimed) === claimed) continue;
         throw new KlosetStoreError(
           'object.malformed',
           `${names.get(id)!} differs from the header in ${changeLogObjectName(check.id, entry.id)}`,

@@ -25,6 +25,19 @@ export function isRecentId(id: string): boolean {
   return id.startsWith(RECENT_FOLDER);
 }
 
+/** A retraction's id shows what it is, so that no index can hide it. Those of earlier releases have ordinary ids. */
+const RETRACTION_DIGITS = 'ffff';
+
+export function newRetractionId(now: Date): string {
+  const id = newTimestampedId(now);
+  return timestampPrefix(id) + RETRACTION_DIGITS + suffixOfId(id).slice(RETRACTION_DIGITS.length);
+}
+
+/** It is also true for a few other segments. */
+export function isRetractionId(id: string): boolean {
+  return suffixOfId(id).startsWith(RETRACTION_DIGITS);
+}
+
 export function isIndexId(id: string): boolean {
   return id.startsWith(INDEX_FOLDER);
 }

@@ -5,7 +5,7 @@ import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-fo
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
 import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
-import { readHeadersOfObject } from '../change-log/segment-headers.ts';
+import { readHeadersOfObject } from '../change-log/object-headers.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { openSegments } from '../change-log/segment-rows.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';

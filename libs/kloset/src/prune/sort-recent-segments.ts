@@ -1,7 +1,7 @@
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { SEGMENT_BYTES } from '../change-log/segment.ts';
-import { decodeValidHeaders } from '../change-log/segment-headers.ts';
+import { decodeValidHeaders } from '../change-log/object-headers.ts';
 import { listSegmentsInObject } from '../change-log/segment-objects.ts';
 import { openSegments } from '../change-log/segment-rows.ts';
 import { ignoreObjectError } from '../errors.ts';

@@ -1,9 +1,9 @@
 /* With a base snapshot every hour, a week has more records than a restore may read. The header indexes repeat their summaries. */
 import { isDeepStrictEqual } from 'node:util';
 import { readIndexesSince } from '../change-log/header-index.ts';
-import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
+import { type Cluster, readSummaryAndEpoch } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
-import { snapshotName } from '../format/object-names.ts';
+import { snapshotName, timeOfId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { decryptSummary } from '../objects/snapshot-record.ts';
 import { readOnce } from '../store/read-memo.ts';
@@ -19,10 +19,8 @@ const NEWEST_RECORDS_READ = 4;
 /** Reading up to this many records takes no longer than reading the indexes. */
 const MAX_RECORDS_READ = 24;
 
-const memoKey = ({ id }: Cluster): string => `indexed summaries ${id}`;
-
 /**
- * Only a handle with a memo uses the indexes. Maintenance commands have none, and read every record.
+ * Returns the summaries that a restore may take from indexes. Other handles get none.
  *
  * @param ids of the snapshots whose summaries are needed, sorted
  * @throws StorageError
@@ -31,18 +29,20 @@ export async function readIndexedSummaries(
   cluster: Cluster,
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, SummaryWithEpoch>> {
-  if (cluster.store.memo === undefined || ids.length <= MAX_RECORDS_READ) return new Map();
-  return readOnce(cluster.store, memoKey(cluster), async () => {
+  const { memo } = cluster.store;
+ if (memo?.usesIndexedSummaries !== true || !memo.usesIndexes || ids.length <= MAX_RECORDS_READ) return new Map();
+  return readOnce(cluster.store, `indexed summaries ${cluster.id}`, async () => {
     const wanted = new Set(ids.slice(0, -NEWEST_RECORDS_READ));
     const found = new Map<string, SummaryWithEpoch>();
     const indexed = (await readIndexesSince(cluster, 0, undefined)).flatMap(({ snapshots }) => snapshots);
     for (const { id, epoch, summary } of indexed.filter((each) => wanted.has(each.id))) {
       const record = { epoch, encryptedSummary: Buffer.from(summary, 'base64') };
       try {
-        found.set(id, {
-          epoch,
-          summary: decryptSummary(cluster.ring, cluster.id, id, record, snapshotName(cluster.id, id)),
-        });
+        const name = snapshotName(cluster.id, id);
+const claimed = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
+const isTrue = async (): Promise<boolean> => isDeepStrictEqual(claimed, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
+found.set(id, claimed);
+memo.claims.set(name, { timeMs: +timeOfId(id), isTrue });
       } catch (error) {
         // The caller then reads the record.
         if (!(error instanceof KlosetStoreError)) throw error;
@@ -50,20 +50,4 @@ export async function readIndexedSummaries(
     }
     return found;
   });
-}
-
-/**
- * Verifies the indexed summary of a chosen snapshot against its record.
- *
- * @returns false if the record is corrupt or differs. The handle then stops using indexed summaries, and the caller must choose again.
- * @throws StorageError
- */
-export async function confirmIndexedSummary(cluster: Cluster, id: string): Promise<boolean> {
-  const { memo } = cluster.store;
-  const used = (await memo?.get(memoKey(cluster))) as ReadonlyMap<string, SummaryWithEpoch> | undefined;
-  if (used?.has(id) !== true) return true;
-  if (isDeepStrictEqual(used.get(id)!.summary, await ignoreObjectError(readSummary(cluster, id))))
-    return true;
-  memo!.set(memoKey(cluster), Promise.resolve(new Map()));
-  return false;
 }

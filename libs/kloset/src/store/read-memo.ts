@@ -1,8 +1,39 @@
+import { withMemoryBudget } from './read-object.ts';
 import { type Store } from './store.ts';
 
-/** Returns a handle for one operation, such as a restore, that asks for the same headers and summaries several times. */
+/** Several hours of a busy cluster's change log. */
+export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
+
+/** Something that was taken from a header index. */
+export interface IndexClaim {
+  /** The time in the name of the object that it describes. */
+  readonly timeMs: number;
+  /** Reads the object itself. */
+  readonly isTrue: () => Promise<boolean>;
+}
+
+/** What one read-only operation, such as a restore, has learned about a store. */
+export class ReadMemo {
+  readonly results = new Map<string, Promise<unknown>>();
+  /** The claims that were not compared with their objects yet, by object name. */
+  readonly claims = new Map<string, IndexClaim>();
+  /** The digests of the segments whose rows could not be read. */
+  readonly corruptDigests = new Set<string>();
+  /** The change-log listing of each cluster so far. */
+  readonly listings = new Map<string, unknown>();
+  usesIndexes = true;
+  /** Only a restore takes snapshot summaries from indexes. The other readers must report corrupt records. */
+  usesIndexedSummaries = false;
+  hasSeenRecentSegments = false;
+  heldBytes = 0;
+}
+
+/**
+ * Returns a handle for one operation that asks for the same headers several times. Only such a handle uses header indexes. A writer key
+ * can forge those, so nothing that changes a store may use this handle.
+ */
 export function withReadMemo(store: Store): Store {
-  return store.memo === undefined ? { ...store, memo: new Map() } : store;
+  return store.memo === undefined ? { ...store, memo: new ReadMemo() } : store;
 }
 
 /**
@@ -12,10 +43,25 @@ export function withReadMemo(store: Store): Store {
  */
 export function readOnce<T>({ memo }: Pick<Store, 'memo'>, key: string, read: () => Promise<T>): Promise<T> {
   if (memo === undefined) return read();
-  if (!memo.has(key)) {
+  if (!memo.results.has(key)) {
     const reading = read();
-    memo.set(key, reading);
-    reading.catch(() => memo.delete(key));
+    memo.results.set(key, reading);
+    reading.catch(() => memo.results.delete(key));
   }
-  return memo.get(key) as Promise<T>;
+  return memo.results.get(key) as Promise<T>;
+}
+
+/** Returns the unverified bytes of an object, if {@link holdObject} has read them. */
+export function findHeldObject({ memo }: Store, name: string): Promise<Buffer> | undefined {
+  return memo?.results.get(`bytes ${name}`) as Promise<Buffer> | undefined;
+}
+
+/** Reads a whole object and keeps it in the memo. @returns undefined if the handle has no memo, or the memo is full */
+export function holdObject(store: Store, name: string, length: number, signal: AbortSignal | undefined): Promise<Buffer> | undefined {
+  const { memo, storage } = store;
+  if (memo === undefined || memo.heldBytes + length > MAX_HELD_OBJECT_BYTES) return findHeldObject(store, name);
+  return readOnce(store, `bytes ${name}`, () => {
+    memo.heldBytes += length;
+    return withMemoryBudget(storage.url, length, () => storage.get(name, { offset: 0, length }, { signal }));
+  });
 }

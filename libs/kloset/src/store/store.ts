@@ -1,5 +1,6 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { type ObjectCache } from '../cache/disk-cache.ts';
+import type { ReadMemo } from './read-memo.ts';
 
 /** A handle for an opened store. It holds no keys. */
 export interface Store {
@@ -15,7 +16,7 @@ export interface Store {
    */
   readonly onRecovered?: ((recoveredObject: RecoveredObject) => void) | undefined;
   /** What one operation has read so far. See `withReadMemo`. */
-  readonly memo?: Map<string, unknown> | undefined;
+  readonly memo?: ReadMemo | undefined;
   /** Overrides the deletion protocol's timings. Only tests set it. */
   readonly pace?: DeletionTimings | undefined;
   /**

@@ -3,3 +3,5 @@ export { type NewStore, newStore } from './new-store.ts';
 export { withTestClock, type TestClock } from './clocked-storage.ts';
 export { sampleSummary } from '../spec-support/sample-summary.ts';
 export { joinSegmentsNow } from './join-segments-now.ts';
+export { type CountingStorage, createCountingStorage } from './counting-storage.ts';
+export { forgeIndexes } from './forge-index.ts';

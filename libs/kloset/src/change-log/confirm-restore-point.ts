@@ -1,0 +1,122 @@
+/*
+ * Keeps header indexes from deciding what a restore writes.
+ *
+ * Invariant: every object whose name dates it between the base snapshot and the restore point has been read itself, and so has every
+ * segment that is replayed or that holds the hashes around the restore point.
+ */
+import { isStorageError } from '@etcd-kloset/storage';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { isJoinedId, timeOfId } from '../format/object-names.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { MAX_HELD_OBJECT_BYTES, type ReadMemo, withReadMemo } from '../store/read-memo.ts';
+import { type Store } from '../store/store.ts';
+import { planReplay } from './replay-plan.ts';
+import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
+import { readRowsIfIntact } from './segment-rows.ts';
+import { readSegmentsAfter } from './timelines.ts';
+
+/** How long before a snapshot the change log is searched for leases that ended before the snapshot was taken. */
+export const LEASE_LOOKBACK_MS = 2 * 60 * 60_000;
+const HOUR_MS = 3_600_000;
+const READS_AT_ONCE = 32;
+
+interface ChosenPoint {
+  readonly cluster: Cluster;
+  /** The id of the base snapshot. */
+  readonly snapshot: string;
+  readonly revision: number | undefined;
+}
+
+/** Returns the handle that a restore passes to {@link chooseConfirmedPoint}, and then reads its data through. */
+export function withRestoreMemo(store: Store): Store {
+  const handle = withReadMemo(store);
+  handle.memo!.usesIndexedSummaries = true;
+  return handle;
+}
+
+/**
+ * Chooses a restore point with the help of indexes, and verifies them where the choice depends on them. After a difference or a refusal,
+ * it chooses again without indexes. It also chooses again if a roll-up is corrupt, so that its recent segments take its place.
+ *
+ * @param store from {@link withRestoreMemo}. `choose` must read through it.
+ * @param time the requested time, if there is one
+ */
+export async function chooseConfirmedPoint<Point extends ChosenPoint>(
+  store: Store,
+  time: Date | 'now' | undefined,
+  choose: () => Promise<Point>,
+  signal: AbortSignal | undefined,
+): Promise<Point> {
+  const memo = store.memo!;
+  for (;;) {
+    const corruptCount = memo.corruptDigests.size;
+    const mayHaveCorruptRollUp = (): boolean => memo.hasSeenRecentSegments && memo.corruptDigests.size > corruptCount;
+    try {
+      const point = await choose();
+      const isConfirmed = await confirmPoint(memo, point, time, signal);
+      if (isConfirmed && !mayHaveCorruptRollUp()) return point;
+      if (isConfirmed) continue;
+    } catch (error) {
+      if (signal?.aborted === true || isStorageError(error)) throw error;
+      if (memo.claims.size === 0 && !mayHaveCorruptRollUp()) throw error;
+    }
+    memo.usesIndexes = false;
+    memo.claims.clear();
+  }
+}
+
+async function confirmPoint(
+  memo: ReadMemo,
+  { cluster, snapshot, revision }: ChosenPoint,
+  time: Date | 'now' | undefined,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const base = await ignoreObjectError(readSummary(cluster, snapshot), signal);
+  if (base === undefined) return memo.claims.size === 0;
+  const timesMs = [Date.parse(base.time), +timeOfId(snapshot)];
+  if (time !== undefined) timesMs.push(time === 'now' ? Infinity : +time);
+  if (revision !== undefined && revision < base.revision) {
+    const since = new Date(Math.max(1, Date.parse(base.time) - LEASE_LOOKBACK_MS));
+    await readSegmentOutlines(cluster, since, signal);
+    timesMs.push(+since);
+  }
+  if (revision !== undefined && revision > base.revision) {
+    const { replayed, withHashes } = findNeededSegments(base, revision, await readSegmentsAfter(cluster, base, signal));
+    // The replay needs these objects anyway, so one request serves both purposes.
+    if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await holdSegments(cluster, replayed, signal);
+    for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+timeOfId(rows.object));
+  }
+  const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
+  const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
+  // A merged object has the time of its last segment.
+  return confirmClaims(memo, (name, timeMs) => fromMs <= timeMs && timeMs - (isJoinedId(name) ? timeMs % HOUR_MS : 0) <= untilMs);
+}
+
+/** The verification of a restore point replays the change log up to the next hash. */
+function findNeededSegments(
+  base: SnapshotSummary,
+  revision: number,
+  segments: readonly SegmentOutline[],
+): { readonly replayed: readonly SegmentOutline[]; readonly withHashes: readonly SegmentOutline[] } {
+  const later = segments.flatMap(({ hashes = [] }) => hashes.map((hash) => hash.revision)).filter((each) => each > revision);
+  const end = later.length === 0 ? revision : later.reduce((a, b) => Math.min(a, b));
+  return {
+    replayed: planReplay(base, end, segments).segments,
+    withHashes: segments.filter(({ hashes }) => hashes?.some((hash) => base.revision < hash.revision && hash.revision <= end)),
+  };
+}
+
+async function holdSegments(cluster: Cluster, segments: readonly SegmentOutline[], signal: AbortSignal | undefined): Promise<void> {
+  let bytes = 0;
+  const held = segments.filter(({ rows }) => !isJoinedId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES);
+  await mapConcurrently(held, READS_AT_ONCE, (segment) => readRowsIfIntact(cluster, segment, signal));
+}
+
+async function confirmClaims({ claims }: ReadMemo, isNeeded: (name: string, timeMs: number) => boolean): Promise<boolean> {
+  const needed = [...claims].filter(([name, { timeMs }]) => isNeeded(name, timeMs));
+  const verdicts = await mapConcurrently(needed, READS_AT_ONCE, ([, claim]) => claim.isTrue());
+  for (const [name] of needed) claims.delete(name);
+  return verdicts.every(Boolean);
+}

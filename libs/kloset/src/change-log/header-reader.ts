@@ -1,0 +1,55 @@
+/* Decides whether the headers of an object come from an index or from the object itself. */
+import { Semaphore } from '@etcd-kloset/timing';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { isRetractionId } from '../format/change-log-names.ts';
+import { changeLogObjectName, isJoinedId, timeOfId } from '../format/object-names.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { readOnce } from '../store/read-memo.ts';
+import { digestIndexEntry, fromIndexEntry, type HeaderIndex, toIndexEntry } from './header-index.ts';
+import { type ListedSegment } from './list-change-log.ts';
+import { type ObjectHeaders, readObjectHeaders } from './object-headers.ts';
+
+/** The requests are small, so latency dominates their time. */
+export const HEADER_READS_AT_ONCE = 32;
+
+export type ReadHeaders = (object: ListedSegment) => Promise<ObjectHeaders>;
+
+/** @param directIds objects that are read themselves, even if an index has them */
+export function createHeaderReader(
+  cluster: Cluster,
+  indexes: readonly HeaderIndex[],
+  signal: AbortSignal | undefined,
+  directIds: ReadonlySet<string> = new Set(),
+): ReadHeaders {
+  const { store, ring } = cluster;
+  const requests = new Semaphore(HEADER_READS_AT_ONCE);
+  return (object) => {
+    const { id, size, modified } = object;
+    const name = changeLogObjectName(cluster.id, id);
+    const key = `${name} ${size} ${+modified}`;
+    const readDirectly = (): Promise<ObjectHeaders> =>
+      readOnce(store, `headers ${key}`, async () => {
+        const release = await requests.acquire();
+        return readObjectHeaders(cluster, object, signal).finally(release);
+      });
+    const index = directIds.has(id) || isRetractionId(id) ? undefined : indexes.find(({ objects }) => objects.get(id)?.size === size);
+    const entry = index?.objects.get(id);
+    if (entry === undefined || (isJoinedId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0))) return readDirectly();
+    return readOnce(store, `indexed ${key}`, () => {
+      const claimed = { object, epoch: entry.epoch, headers: fromIndexEntry(index!, entry, object) };
+      const isTrue = async (): Promise<boolean> => {
+        const found = await ignoreObjectError(readDirectly(), signal);
+        return found !== undefined && digestWithoutActivity(found) === digestWithoutActivity(claimed);
+      };
+      store.memo?.claims.set(name, { timeMs: +timeOfId(id), isTrue });
+      return Promise.resolve(claimed);
+    });
+  };
+}
+
+/** No restore uses the activity counts, and parsing those of an index takes long. */
+function digestWithoutActivity({ object, epoch, headers }: ObjectHeaders): string {
+  const stripped = headers.map((header) => ({ ...header, activity: undefined, readActivity: undefined }));
+  return digestIndexEntry(toIndexEntry(object, epoch, stripped));
+}

@@ -1,0 +1,124 @@
+/* Reads the segment headers of one object of the change log. */
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { TRAILER_BYTES, verifyChecksumTrailer } from '../crypto/digests.ts';
+import { isObjectError, KlosetStoreError } from '../errors.ts';
+import { changeLogObjectName, isJoinedId, segmentHeadersCacheName } from '../format/object-names.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { decodeHeader } from '../objects/header.ts';
+import { readObject } from '../store/read-object.ts';
+import { findHeadersEnd, verifyAndListSegmentsUnlessRevoked } from './joined-segments.ts';
+import { type ListedSegment } from './list-change-log.ts';
+import { magicOfId, readHeaderBytes } from './segment-objects.ts';
+import { openSegmentHeader, SEGMENT_BYTES, splitSegmentObject, type StoredSegment } from './segment.ts';
+
+export interface ObjectHeaders {
+  readonly object: ListedSegment;
+  /** The key epoch of the object itself. */
+  readonly epoch: number;
+  readonly headers: readonly StoredSegment[];
+}
+
+/** Whether a segment arrived before its key was revoked. */
+export function arrivedBeforeRevocation(
+  { ring }: Cluster,
+  { epoch, arrived }: Pick<StoredSegment, 'epoch' | 'arrived'>,
+): boolean {
+  return !arrivedAfterEpochEnd(ring, epoch, arrived);
+}
+
+/**
+ * Returns the headers in an object, without those that were written with a revoked key.
+ *
+ * @param bytes the object's first bytes, including all headers
+ * @throws the errors of `readHeadersOfObject`, except `key.ended`
+ */
+export function decodeValidHeaders(
+  cluster: Cluster,
+  object: ListedSegment,
+  bytes: Uint8Array,
+): readonly StoredSegment[] {
+  try {
+    const heads = (isJoinedId(object.id) ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes);
+    return heads.filter((head) => arrivedBeforeRevocation(cluster, head));
+  } catch (error) {
+    if (error instanceof KlosetStoreError && error.code === 'key.ended') return [];
+    throw error;
+  }
+}
+
+/**
+ * Reads the headers of all segments in an object, usually with one small request.
+ *
+ * @throws `object.*`, `seal.*`, `key.epoch`, `store.newer-format`, StorageError; `key.ended` if it was merged
+ * with a revoked maintenance key
+ */
+export async function readHeadersOfObject(
+  cluster: Cluster,
+  object: ListedSegment,
+  signal?: AbortSignal,
+): Promise<readonly StoredSegment[]> {
+  return (await readObjectHeaders(cluster, object, signal)).headers;
+}
+
+export async function readObjectHeaders(
+  cluster: Cluster,
+  object: ListedSegment,
+  signal: AbortSignal | undefined,
+): Promise<ObjectHeaders> {
+  const name = changeLogObjectName(cluster.id, object.id);
+  const isMany = isJoinedId(object.id);
+  const decodeHeaders = (bytes: Uint8Array): ObjectHeaders => ({
+    object,
+    headers: (isMany ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes),
+    epoch: decodeHeader(magicOfId(object.id), bytes, name),
+  });
+  // A single segment is not cached, because it will soon be merged.
+  const cache = isMany ? cluster.store.cache : undefined;
+  const keptAs = segmentHeadersCacheName(cluster.id, object.id);
+  const kept = await cache?.get(keptAs);
+  if (kept !== undefined) {
+    try {
+      return decodeHeaders(kept);
+    } catch (error) {
+      if (!(error instanceof KlosetStoreError)) throw error;
+      await cache?.forget(keptAs);
+    }
+  }
+  try {
+    const beginning = await readHeaderBytes(cluster, object, signal);
+    const heads = decodeHeaders(beginning);
+    if (isMany) await cache?.put(keptAs, beginning.subarray(0, findHeadersEnd(beginning, name)));
+    return heads;
+  } catch (error) {
+    if (!isObjectError(error) || cluster.store.onRecovered === undefined) throw error;
+    // A versioned bucket may still have an intact older version.
+    const verifyAndDecodeHeaders = (bytes: Buffer): ObjectHeaders =>
+      decodeHeaders(verifyChecksumTrailer(bytes, name));
+    return readObject(cluster.store, name, SEGMENT_BYTES, verifyAndDecodeHeaders, signal);
+  }
+}
+
+function decodeSingleHeader(
+  cluster: Cluster,
+  { id, modified: arrived, size }: ListedSegment,
+  beginning: Uint8Array,
+): readonly StoredSegment[] {
+  const { epoch, head, chunkAt: offset } = splitSegmentObject(beginning, changeLogObjectName(cluster.id, id));
+  const rows = { object: id, offset, size: size - offset - TRAILER_BYTES };
+  return [{ ...openSegmentHeader(cluster, { id, epoch, head }), arrived, rows }];
+}
+
+function decodeMergedHeaders(
+  cluster: Cluster,
+  object: ListedSegment,
+  beginning: Uint8Array,
+): readonly StoredSegment[] {
+  const held = new Set(cluster.ring.epochs.map((each) => each.epoch));
+  return verifyAndListSegmentsUnlessRevoked(cluster, object, beginning)
+    .filter((each) => held.has(each.epoch))
+    .map(({ arrived, offset, size, ...sealed }) => ({
+      ...openSegmentHeader(cluster, sealed),
+      arrived,
+      rows: { object: object.id, offset, size },
+    }));
+}

@@ -1,0 +1,69 @@
+import { type ObjectInfo, type Storage, StorageError } from '@etcd-kloset/storage';
+import { type TestClock } from './clocked-storage.ts';
+
+/** S3 returns this many names for each request. */
+const PAGE_SIZE = 1000;
+
+export interface CountingStorage extends Storage {
+  readonly objects: Map<string, ObjectInfo & { bytes: Buffer }>;
+  /** One entry for each request that S3 would get, such as `get NAME`. */
+  readonly requests: string[];
+}
+
+/** Returns a storage in memory that is fast enough for days of change log. */
+export function createCountingStorage(clock: TestClock): CountingStorage {
+  const objects: CountingStorage['objects'] = new Map();
+  const requests: string[] = [];
+  const request = async <T>(description: string, handle: () => T): Promise<T> => {
+    requests.push(description);
+    await Promise.resolve();
+    return handle();
+  };
+  const listNames = (prefix: string, after = ''): string[] => [...objects.keys()].filter((name) => name > after && name.startsWith(prefix)).sort();
+  const describe = (name: string): ObjectInfo | undefined => {
+    const object = objects.get(name);
+    return object && { name, size: object.bytes.length, modified: object.modified };
+  };
+  return {
+    objects,
+    requests,
+    url: `memory://${crypto.randomUUID()}`,
+    capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: true },
+    put: (name, parts) =>
+      request(`put ${name}`, () => {
+        if (objects.has(name)) return 'exists';
+        const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
+        objects.set(name, { name, bytes, size: bytes.length, modified: clock.now });
+        return 'created';
+      }),
+    get: (name, range) =>
+      request(`get ${name}`, () => {
+        const bytes = objects.get(name)?.bytes;
+        if (bytes === undefined) throw new StorageError('storage.not-found', `${name} does not exist.`);
+        const { offset = 0, length = bytes.length } = range ?? {};
+        if (offset + length > bytes.length) throw new StorageError('storage.bad-range', `${name} is shorter than expected.`);
+        return Buffer.from(new Uint8Array(bytes.subarray(offset, offset + length)).buffer);
+      }),
+    stat: (name) => request(`stat ${name}`, () => describe(name)),
+    async *list(prefix, { after } = {}) {
+      const names = await request(`list ${prefix}`, () => listNames(prefix, after));
+      for (const [index, name] of names.entries()) {
+        if (index > 0 && index % PAGE_SIZE === 0) requests.push(`list ${prefix}`);
+        const info = describe(name);
+        if (info !== undefined) yield info;
+      }
+    },
+    folders: (prefix) =>
+      request(`list ${prefix}`, () => {
+        const folders = new Set<string>();
+        for (const name of objects.keys()) {
+          const end = name.startsWith(prefix) ? name.indexOf('/', prefix.length) : -1;
+          if (end !== -1) folders.add(name.slice(prefix.length, end));
+        }
+        return [...folders].sort();
+      }),
+    delete: (name) => request(`delete ${name}`, () => void objects.delete(name)),
+    now: () => Promise.resolve(clock.now),
+    close: () => Promise.resolve(),
+  };
+}
