@@ -7,7 +7,7 @@ import {
   epochName,
   ownerRing,
   planRepair,
-  putSegment,
+  putSegment, SegmentWriter,
   repair,
   rotateKeys,
   type RowChunk,
@@ -197,6 +197,8 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       ids.push(await follow());
       await joinSegmentsNow(cluster);
       expect(await reported(...owner(), '--followed')).toEqual(ids.sort().flatMap(expected));
+      const recent = await new SegmentWriter({ rollsUp: true }).put(cluster, { description: { ...stretch, times }, rows: raw }, time);
+      expect(await reported(...owner(), '--followed')).toEqual([...ids, recent].sort().flatMap(expected));
     });
 
     it('with a repaired table and a repaired chunk', async () => {

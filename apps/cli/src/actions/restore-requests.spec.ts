@@ -44,12 +44,12 @@ let snapshotIds: string[];
 async function writeHistory(hours: number): Promise<void> {
   const endMs = Math.floor(Date.now() / (15 * MINUTE_MS)) * 15 * MINUTE_MS - MINUTE_MS;
   const beginMs = endMs - hours * HOUR_MS + MINUTE_MS;
-  clock.now = new Date(beginMs - HOUR_MS);
+  clock.now = new Date();
   storage = createCountingStorage(clock);
   const { store, ring } = await newStore(storage);
   cluster = clusterByName(store, ring, 'prod');
   const input = Readable.from([buildEtcdFile([{ main: 2, key: '/first', value: '1' }])]);
-  const file = await importFile({ store, ring, cluster: 'prod', file: 'first.db', input, skipHashCheck: true });
+  const file = await importFile({ store, ring, cluster: 'prod', file: 'first.db', input, time: clock.now, skipHashCheck: true });
   const { summary, map, record } = await readSnapshot(cluster, file.id);
   await storage.delete(snapshotName(cluster.id, file.id));
   [writeTimesMs, snapshotIds] = [[0, 0, beginMs - MINUTE_MS], []];
@@ -178,8 +178,8 @@ describe('a restore from a change log with indexes and roll-ups', () => {
   });
 
   it('is not listed as possible after a check has found a corrupt header that an index repeats', async () => {
-    const [{ id }] = (await listSegmentObjects(cluster)).slice(10) as [{ id: string; size: number; modified: Date }];
-    for (const name of storage.objects.keys()) if (/0-recent\/.*\/0010-/.test(name) && name.includes(id.slice(0, 19))) storage.objects.delete(name);
+    const { id } = (await listSegmentObjects(cluster))[10]!;
+    for (const name of storage.objects.keys()) if (name.includes(`/0010-${id.slice(0, -8)}`)) storage.objects.delete(name);
     flipByte(id, 40);
     await checkStore(cluster.store, { ring: cluster.ring, report: true });
     const { ranges } = await readRestorePoints(cluster);

@@ -12,7 +12,7 @@ import {
 } from '../change-log/list-change-log.ts';
 import { indexAllPeriods } from '../change-log/update-header-indexes.ts';
 import { isIndexId, isRecentId, periodOfIndex, SERIES_MS, seriesPrefix } from '../format/change-log-names.ts';
-import { sortRecentSegments } from './sort-recent-segments.ts';
+import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
 import {
@@ -100,16 +100,17 @@ export async function pruneChangeLog(
   try {
     const recent = left.filter(({ id }) => isRecentId(id));
     const ordinary = left.filter(({ id }) => !isRecentId(id));
-    const { redundant, uncovered } = await sortRecentSegments(cluster, recent, ordinary, window.now, signal);
-    // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
-    const mayDelete = await removeAll(cluster, redundant, removals);
+    const remove = (segments: readonly ListedSegment[]) => removeAll(cluster, segments, removals);
+    const { uncovered, refusedFromMs } = await deleteRolledUpSegments(cluster, { recent, ordinary }, window.now, remove, signal);
     const covered = await joinOldSegments(
       cluster,
       sortBySegmentId([...ordinary, ...uncovered]),
       window.now,
       signal,
     );
-    for (const { by, segments } of mayDelete ? covered : []) {
+    for (const { by, segments } of covered) {
+      // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
+      if (+timeOfId(by.id) >= refusedFromMs) continue;
       if (!(await isJoinedObjectIntact(cluster, by, signal))) continue;
       if (!(await removeAll(cluster, segments, removals))) break;
     }

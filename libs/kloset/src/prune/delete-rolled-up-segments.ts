@@ -10,22 +10,31 @@ import { changeLogObjectName, isJoinedId, timeOfId } from '../format/object-name
 import { readObject } from '../store/read-object.ts';
 import { SETTLED_MS } from './join-segments.ts';
 
+interface RemainingSegments {
+  /** The recent segments without an intact roll-up. They are merged like ordinary segments. */
+  readonly uncovered: readonly ListedSegment[];
+  /** The time of the first series whose deletion was refused, or Infinity. */
+  readonly refusedFromMs: number;
+}
+
 /**
- * Decides what a prune does with recent segments. Those whose roll-up is less than an hour old are in neither list.
+ * Deletes the recent segments whose roll-up is an hour old and has been read completely.
  *
  * @param ordinary all other segments and merged objects
- * @returns `redundant`: an intact roll-up has their content. `uncovered`: they are merged like ordinary segments.
+ * @param remove returns false if the storage refuses. Object locks expire in write order, so later roll-ups are then not read.
  * @throws StorageError; the signal's reason
  */
-export async function sortRecentSegments(
+export async function deleteRolledUpSegments(
   cluster: Cluster,
-  recent: readonly ListedSegment[],
-  ordinary: readonly ListedSegment[],
+  { recent, ordinary }: { readonly recent: readonly ListedSegment[]; readonly ordinary: readonly ListedSegment[] },
   now: Date,
+  remove: (segments: readonly ListedSegment[]) => Promise<boolean>,
   signal: AbortSignal | undefined,
-): Promise<{ readonly redundant: ListedSegment[]; readonly uncovered: ListedSegment[] }> {
-  const sorted = { redundant: [] as ListedSegment[], uncovered: [] as ListedSegment[] };
-  for (const [series, members] of Map.groupBy(recent, ({ id }) => batchOfId(id).series)) {
+): Promise<RemainingSegments> {
+  const uncovered: ListedSegment[] = [];
+  let refusedFromMs = Infinity;
+  const bySeries = [...Map.groupBy(recent, ({ id }) => batchOfId(id).series)].sort(([a], [b]) => (a < b ? -1 : 1));
+  for (const [series, members] of bySeries) {
     // A merged object has the time of its last segment, which may be an hour later than the roll-up.
     const nearby = ordinary.filter(({ id }) => {
       const ageMs = +timeOfId(id) - +timeOfId(series);
@@ -39,14 +48,13 @@ export async function sortRecentSegments(
     const intactIds = new Map<ListedSegment, ReadonlySet<string>>();
     for (const batch of Map.groupBy(members, ({ id }) => batchPrefix(batchOfId(id))).values()) {
       const { id, object } = findRollUp(batchOfId(batch[0]!.id))?.rollUp ?? {};
-      if (object !== undefined && +now - +object.modified < SETTLED_MS) continue;
-      if (object !== undefined && !intactIds.has(object))
-        intactIds.set(object, await readIntactIds(cluster, object, signal));
-      const isCovered = object !== undefined && intactIds.get(object)!.has(id!);
-      sorted[isCovered ? 'redundant' : 'uncovered'].push(...batch);
+      if (object !== undefined && (refusedFromMs < Infinity || +now - +object.modified < SETTLED_MS)) continue;
+      if (object !== undefined && !intactIds.has(object)) intactIds.set(object, await readIntactIds(cluster, object, signal));
+      if (object === undefined || !intactIds.get(object)!.has(id!)) uncovered.push(...batch);
+      else if (!(await remove(batch))) refusedFromMs = +timeOfId(series);
     }
   }
-  return sorted;
+  return { uncovered, refusedFromMs };
 }
 
 /** Reads and verifies a whole object, and returns the ids of the segments in it that readers accept. */
