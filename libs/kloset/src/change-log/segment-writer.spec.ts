@@ -273,7 +273,6 @@ describe('header indexes', () => {
   it('are rebuilt from the objects by a prune', async () => {
     await writeIndexedLog();
     await forge();
-    clock.now = new Date(BEGIN_MS + 24 * HOUR_MS);
     await new Follower().put(1);
     clock.now = new Date(BEGIN_MS + 25 * HOUR_MS);
     await indexAllPeriods(cluster, +clock.now);
