@@ -8,7 +8,9 @@ describe('the simulation of histories', () => {
   });
 
   it('finds no fault in 20 histories with short intervals', async () => {
-    expect(await runSimulation(['--seed', '5000000', '--histories', '20', '--shrink', '1'])).toMatch(/^20 histories, 0 failed/m);
+    expect(await runSimulation(['--seed', '5000000', '--histories', '20', '--shrink', '1'])).toMatch(
+      /^20 histories, 0 failed/m,
+    );
   });
 
   it('repeats a history exactly from its seed, whatever ran before it', async () => {

@@ -7,7 +7,8 @@ import {
   epochName,
   ownerRing,
   planRepair,
-  putSegment, SegmentWriter,
+  putSegment,
+  SegmentWriter,
   repair,
   rotateKeys,
   type RowChunk,
@@ -197,7 +198,11 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       ids.push(await follow());
       await joinSegmentsNow(cluster);
       expect(await reported(...owner(), '--followed')).toEqual(ids.sort().flatMap(expected));
-      const recent = await new SegmentWriter({ rollsUp: true }).put(cluster, { description: { ...stretch, times }, rows: raw }, time);
+      const recent = await new SegmentWriter({ rollsUp: true }).put(
+        cluster,
+        { description: { ...stretch, times }, rows: raw },
+        time,
+      );
       expect(await reported(...owner(), '--followed')).toEqual([...ids, recent].sort().flatMap(expected));
     });
 

@@ -185,7 +185,9 @@ async function revertMachine(world: World, event: EventOf<'revert machine'>): Pr
 function damageObject(world: World, { store, object: folder, fromNewest, how }: EventOf<'damage'>): void {
   const { objects } = world.stores[store].storage;
   const isCandidate = (name: string): boolean =>
-    (folder as string) === 'ordinary segments' ? /^followed\/\w+\/[^/]+$/.test(name) : name.split('/').includes(folder);
+    (folder as string) === 'ordinary segments'
+      ? /^followed\/\w+\/[^/]+$/.test(name)
+      : name.split('/').includes(folder);
   const candidates = [...objects.values()].filter(({ name }) => isCandidate(name)).reverse();
   const object = candidates[fromNewest % candidates.length];
   if (object === undefined) return;

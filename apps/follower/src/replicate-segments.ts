@@ -15,7 +15,6 @@ export function createSegmentReplicator(
   const running = new Map<string, number>();
   const unavailableTargets = new Set<string>();
   const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
-    
     try {
       const target = await stores.openWithoutKey(to);
       await putObject(target, changeLogObjectName(cluster.id, id), await readEncryptedSegment(cluster, id));

@@ -17,7 +17,8 @@ import {
   sortByCreation,
   type StoredHistory,
   type UnreadableSnapshot,
-withReadMemo } from '@etcd-kloset/kloset';
+  withReadMemo,
+} from '@etcd-kloset/kloset';
 import { findNameAmbiguity } from '@etcd-kloset/restore';
 import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { listChangeLogDamage } from './change-log-damage.ts';
@@ -75,12 +76,10 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
  *
  * @throws StorageError; the signal's reason
  */
-export async function readRestorePoints(opened: Cluster,
-  signal?: AbortSignal,
-): Promise<RestorePointCatalog> {
+export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): Promise<RestorePointCatalog> {
   const cluster = { ...opened, store: withReadMemo(opened.store) };
- const catalog = await readSnapshotCatalog(cluster);
- const latest = catalog.intact.at(-1);
+  const catalog = await readSnapshotCatalog(cluster);
+  const latest = catalog.intact.at(-1);
   const history = await readHistory(cluster, catalog.intact, signal);
   const { timelines } = history;
   const current = findCurrentTimeline(timelines);

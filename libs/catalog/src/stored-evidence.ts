@@ -19,7 +19,8 @@ import {
   type SnapshotSummary,
   type UnreadableSnapshot,
   listMissingObjects,
-withReadMemo } from '@etcd-kloset/kloset';
+  withReadMemo,
+} from '@etcd-kloset/kloset';
 import { type ChangeLogState, type FollowerLiveness, readChangeLogState } from './change-log-state.ts';
 import { extractChangeLogReports } from './change-log-verification-reports.ts';
 import { findExpiringLock } from './expiring-locks.ts';
@@ -75,7 +76,8 @@ export interface StoredEvidence {
  * @param hasChangeLog false saves the requests for the change log
  * @throws StorageError
  */
-export async function readStoredEvidence(opened: Cluster,
+export async function readStoredEvidence(
+  opened: Cluster,
   hasChangeLog: boolean,
   {
     now,
@@ -83,7 +85,7 @@ export async function readStoredEvidence(opened: Cluster,
   }: { readonly now: Date; readonly ignoreNamespaces?: readonly string[] | undefined },
 ): Promise<StoredEvidence> {
   const cluster = { ...opened, store: withReadMemo(opened.store) };
- const { counting, intact, revoked, unreadable } = await readSnapshotCatalog(cluster);
+  const { counting, intact, revoked, unreadable } = await readSnapshotCatalog(cluster);
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listClusterObjects(cluster);
   const complete = await findNewestRestorable(cluster, listing, counting);

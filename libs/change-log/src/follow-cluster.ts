@@ -94,9 +94,9 @@ async function storeSegments(
     },
     onPut: (cluster, id, description) => onPut?.(cluster, id, description?.activity),
     limitConcurrency,
- signal: ended,
- warn,
- });
+    signal: ended,
+    warn,
+  });
   ended.addEventListener('abort', () => memoryBudget?.leave(batch));
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (let next = pending.oldestReadySegment(); next !== undefined; next = pending.oldestReadySegment()) {

@@ -174,7 +174,11 @@ export { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './cha
 export { selectCurrentIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';
-export { chooseConfirmedPoint, LEASE_LOOKBACK_MS, withRestoreMemo } from './change-log/confirm-restore-point.ts';
+export {
+  chooseConfirmedPoint,
+  LEASE_LOOKBACK_MS,
+  withRestoreMemo,
+} from './change-log/confirm-restore-point.ts';
 export { withReadMemo } from './store/read-memo.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersOfObject } from './change-log/object-headers.ts';

@@ -24,32 +24,46 @@ async function readSpans(cluster: Cluster): Promise<string[]> {
   return (await readSegmentOutlines(cluster, new Date(0))).map(({ after, to }) => `${after}-${to}`);
 }
 
-const copyUnchanged = (source: Cluster, target: Cluster): Promise<unknown> => copyChangeLog(source.store, target.store, { cluster: source.id, snapshots: SNAPSHOTS });
-const copyReencrypted = (source: Cluster, target: Cluster): Promise<unknown> => reencryptChangeLog(source, target, SNAPSHOTS);
+const copyUnchanged = (source: Cluster, target: Cluster): Promise<unknown> =>
+  copyChangeLog(source.store, target.store, { cluster: source.id, snapshots: SNAPSHOTS });
+const copyReencrypted = (source: Cluster, target: Cluster): Promise<unknown> =>
+  reencryptChangeLog(source, target, SNAPSHOTS);
 
 describe('a copy of a change log with a short interval', () => {
   it.each([
     ['with the same keys', copyUnchanged, true],
     ['with other keys', copyReencrypted, false],
-  ])('has the newest segments and an index, and later their roll-up (%s)', async (_keys, copy, hasSameKeys) => {
-    const [source, other] = [await createCluster(), await createCluster()];
-    const target = hasSameKeys ? { ...source, store: { ...source.store, storage: other.store.storage } } : other;
-    const writer = new SegmentWriter({ rollsUp: true });
-    let previous: string | undefined;
-    for (let to = 2; to <= 54; to++) {
-      clock.now = new Date(BEGIN_MS + (to - 1) * 20_000);
-      const bytes = Buffer.concat(encodeRow({ main: to, key: '/key', value: 'value' }));
-      const link = { etcdCluster: 'cdf818194e3a8c32', after: to - 1, to, previous, connectedAt: BEGIN_MS };
-      const description = { ...link, times: [], writeTimes: encodeWriteTimes([[to, +clock.now]]) };
-      previous = await writer.put(source, { description, rows: { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) } }, clock.now);
-      await writer.settle();
-    }
-    await copy(source, target);
-    expect((await readSpans(target)).slice(-3)).toEqual(['49-52', '52-53', '53-54']);
-    expect(await listHeaderIndexes(target, 0)).toHaveLength(1);
-    await writer.close(source);
-    await copy(source, target);
-    expect(await readSpans(target)).toEqual(await readSpans(source));
-    expect((await readSpans(target)).at(-1)).toBe('52-54');
-  });
+  ])(
+    'has the newest segments and an index, and later their roll-up (%s)',
+    async (_keys, copy, hasSameKeys) => {
+      const [source, other] = [await createCluster(), await createCluster()];
+      const target = hasSameKeys
+        ? { ...source, store: { ...source.store, storage: other.store.storage } }
+        : other;
+      const writer = new SegmentWriter({ rollsUp: true });
+      let previous: string | undefined;
+      for (let to = 2; to <= 54; to++) {
+        clock.now = new Date(BEGIN_MS + (to - 1) * 20_000);
+        const bytes = Buffer.concat(encodeRow({ main: to, key: '/key', value: 'value' }));
+        const link = { etcdCluster: 'cdf818194e3a8c32', after: to - 1, to, previous, connectedAt: BEGIN_MS };
+        const description = { ...link, times: [], writeTimes: encodeWriteTimes([[to, +clock.now]]) };
+        previous = await writer.put(
+          source,
+          {
+            description,
+            rows: { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) },
+          },
+          clock.now,
+        );
+        await writer.settle();
+      }
+      await copy(source, target);
+      expect((await readSpans(target)).slice(-3)).toEqual(['49-52', '52-53', '53-54']);
+      expect(await listHeaderIndexes(target, 0)).toHaveLength(1);
+      await writer.close(source);
+      await copy(source, target);
+      expect(await readSpans(target)).toEqual(await readSpans(source));
+      expect((await readSpans(target)).at(-1)).toBe('52-54');
+    },
+  );
 });

@@ -45,15 +45,10 @@ export async function reencryptChangeLog(
   try {
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
     await forEachConcurrently(
-      readSegmentHeaders(
-        source,
-        new Date(since.id),
-        signal,
-        ({ id, reason }) =>
-          warn?.(
-            `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
-          ),
-        
+      readSegmentHeaders(source, new Date(since.id), signal, ({ id, reason }) =>
+        warn?.(
+          `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
+        ),
       ),
       LIMITS,
       async (head) => {

@@ -16,7 +16,8 @@ import {
   readSegmentsAfter,
   readSummary,
   type Store,
-  withRestoreMemo, chooseConfirmedPoint,
+  withRestoreMemo,
+  chooseConfirmedPoint,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';

@@ -137,7 +137,10 @@ export class Inventory {
 
 /** The name of a recent segment has the number of its batch before the id. */
 export function idOfObject(name: string): string {
-  return name.split('/').at(-1)!.replace(/^\d{4}-/, '');
+  return name
+    .split('/')
+    .at(-1)!
+    .replace(/^\d{4}-/, '');
 }
 
 export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era' | 'state'>): number {

@@ -17,7 +17,12 @@ import {
   SegmentWriter,
   snapshotName,
 } from '@etcd-kloset/kloset';
-import { type CountingStorage, createCountingStorage, forgeIndexes, newStore } from '@etcd-kloset/kloset/testing';
+import {
+  type CountingStorage,
+  createCountingStorage,
+  forgeIndexes,
+  newStore,
+} from '@etcd-kloset/kloset/testing';
 import { streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { planRestore, type RestoreRequest, selectRestorePoint } from '@etcd-kloset/restore-plan';
 import { buildEtcdFile, encodeRow } from '@etcd-kloset/snapshot-io/testing';
@@ -49,7 +54,15 @@ async function writeHistory(hours: number): Promise<void> {
   const { store, ring } = await newStore(storage);
   cluster = clusterByName(store, ring, 'prod');
   const input = Readable.from([buildEtcdFile([{ main: 2, key: '/first', value: '1' }])]);
-  const file = await importFile({ store, ring, cluster: 'prod', file: 'first.db', input, time: clock.now, skipHashCheck: true });
+  const file = await importFile({
+    store,
+    ring,
+    cluster: 'prod',
+    file: 'first.db',
+    input,
+    time: clock.now,
+    skipHashCheck: true,
+  });
   const { summary, map, record } = await readSnapshot(cluster, file.id);
   await storage.delete(snapshotName(cluster.id, file.id));
   [writeTimesMs, snapshotIds] = [[0, 0, beginMs - MINUTE_MS], []];
@@ -58,8 +71,26 @@ async function writeHistory(hours: number): Promise<void> {
     const time = clock.now.toISOString();
     const id = `${time.replace(/[-:.]/g, '').toLowerCase()}-0000000a`;
     const etcd = { ...summary.etcd, clusterId: ETCD, timeline: 1, linkedRevision: revision };
-    const changes = { id, time, revision, compactRevision: revision, etcd, parent: snapshotIds.at(-1), lastRowCrc: undefined, laterRowsCrc: undefined };
-    await storage.put(snapshotName(cluster.id, id), encryptRecord(ring, cluster.id, { ...summary, ...changes, source: 'cluster' }, map, record.needs));
+    const changes = {
+      id,
+      time,
+      revision,
+      compactRevision: revision,
+      etcd,
+      parent: snapshotIds.at(-1),
+      lastRowCrc: undefined,
+      laterRowsCrc: undefined,
+    };
+    await storage.put(
+      snapshotName(cluster.id, id),
+      encryptRecord(
+        ring,
+        cluster.id,
+        { ...summary, ...changes, source: 'cluster', proof: 'proven' },
+        map,
+        record.needs,
+      ),
+    );
     snapshotIds.push(id);
   };
   const writer = new SegmentWriter({ rollsUp: true, warn: (sentence) => expect(sentence).toBeUndefined() });
@@ -71,8 +102,21 @@ async function writeHistory(hours: number): Promise<void> {
     const to = writeTimesMs.push(atMs) - 1;
     const bytes = Buffer.concat(encodeRow({ main: to, key: '/key', value: `value ${to};` }));
     const liveness = { connectedAt: beginMs - MINUTE_MS, seenAt: atMs, upToDateAt: atMs };
-    const description: SegmentDescription = { etcdCluster: ETCD, timeline: 1, after: to - 1, to, previous, ...liveness, times: [], writeTimes: encodeWriteTimes([[to, atMs]]) };
-    previous = await writer.put(cluster, { description, rows: { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) } }, clock.now);
+    const description: SegmentDescription = {
+      etcdCluster: ETCD,
+      timeline: 1,
+      after: to - 1,
+      to,
+      previous,
+      ...liveness,
+      times: [],
+      writeTimes: encodeWriteTimes([[to, atMs]]),
+    };
+    previous = await writer.put(
+      cluster,
+      { description, rows: { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) } },
+      clock.now,
+    );
     await writer.settle();
   }
 }
@@ -80,10 +124,23 @@ async function writeHistory(hours: number): Promise<void> {
 /** @returns the revision of the last value in the restored file, and the number of requests */
 async function restore(request: Partial<RestoreRequest>): Promise<{ revision: number; requests: number }> {
   storage.requests.length = 0;
-  const plan = await planRestore(await selectRestorePoint(cluster, { reference: 'latest', cluster: 'prod', ...request }));
+  const plan = await planRestore(
+    await selectRestorePoint(cluster, { reference: 'latest', cluster: 'prod', ...request }),
+  );
   const file = await buffer((await streamOpenedSnapshot(() => Promise.resolve(plan.snapshot))).parts);
-  const values = Array.from(file.toString('latin1').matchAll(/value (\d+);/g), ([, number]) => Number(number));
-  if (process.env['DBG']) console.log(JSON.stringify(request), storage.requests.length, JSON.stringify(Object.entries(Object.groupBy(storage.requests, (r) => r.replace(/[0-9a-f]{32,}|\d{8}t.*z-[0-9a-f]{8}/g, ''))).map(([k, v]) => `${k} ${v!.length}`)));
+  const values = Array.from(file.toString('latin1').matchAll(/value (\d+);/g), ([, number]) =>
+    Number(number),
+  );
+  if (process.env['DBG'])
+    console.log(
+      JSON.stringify(request),
+      storage.requests.length,
+      JSON.stringify(
+        Object.entries(
+          Object.groupBy(storage.requests, (r) => r.replace(/[0-9a-f]{32,}|\d{8}t.*z-[0-9a-f]{8}/g, '')),
+        ).map(([k, v]) => `${k} ${v!.length}`),
+      ),
+    );
   return { revision: Math.max(0, ...values), requests: storage.requests.length };
 }
 
@@ -113,7 +170,10 @@ describe('the requests for a change log with an interval of one second', () => {
   it('are few for a restore before a prune', expectFewRequests);
 
   it('are few for the list of restore points and for the status', async () => {
-    for (const read of [() => readRestorePoints(cluster), () => readClusterStates(cluster.store, cluster.ring, { now: clock.now, rpoMs: HOUR_MS })]) {
+    for (const read of [
+      () => readRestorePoints(cluster),
+      () => readClusterStates(cluster.store, cluster.ring, { now: clock.now, rpoMs: HOUR_MS }),
+    ]) {
       storage.requests.length = 0;
       await read();
       expect(storage.requests.filter((each) => each.includes(' followed/')).length).toBeLessThan(130);
@@ -139,14 +199,21 @@ describe('a restore from a change log with indexes and roll-ups', () => {
   };
 
   it('ignores the write times of a forged index', async () => {
-    await forgeIndexes(cluster, (header) => [{ ...header, writeTimes: encodeWriteTimes([[header.to, writeTimesMs[header.to]! - 5 * MINUTE_MS]]) }]);
+    await forgeIndexes(cluster, (header) => [
+      { ...header, writeTimes: encodeWriteTimes([[header.to, writeTimesMs[header.to]! - 5 * MINUTE_MS]]) },
+    ]);
     expect(await restore({ time: timeOf(30) })).toMatchObject({ revision: 30 });
   });
 
-  it.each([{ revision: 30 }, { isNamed: true, revision: 30 }])('finds a segment that a forged index omits (%j)', async ({ isNamed, revision }) => {
-    await forgeIndexes(cluster, (header) => (header.to === 20 ? [] : [header]));
-    expect(await restore({ reference: isNamed ? snapshotIds[0]! : 'latest', revision })).toMatchObject({ revision });
-  });
+  it.each([{ revision: 30 }, { isNamed: true, revision: 30 }])(
+    'finds a segment that a forged index omits (%j)',
+    async ({ isNamed, revision }) => {
+      await forgeIndexes(cluster, (header) => (header.to === 20 ? [] : [header]));
+      expect(await restore({ reference: isNamed ? snapshotIds[0]! : 'latest', revision })).toMatchObject({
+        revision,
+      });
+    },
+  );
 
   it('obeys a retraction that a forged index omits', async () => {
     await putRetraction(cluster, { etcdCluster: ETCD, timeline: 1 }, [20, 40]);
@@ -155,9 +222,15 @@ describe('a restore from a change log with indexes and roll-ups', () => {
     const to = writeTimesMs.length - 1;
     const rows = { bytes: new Uint8Array(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
     for (const laterMs of [1000, 2000, 3000])
-      await writer.put(cluster, { description: { etcdCluster: ETCD, timeline: 1, after: to, to, times: [] }, rows }, new Date(Date.now() + laterMs));
+      await writer.put(
+        cluster,
+        { description: { etcdCluster: ETCD, timeline: 1, after: to, to, times: [] }, rows },
+        new Date(Date.now() + laterMs),
+      );
     await forgeIndexes(cluster, (header) => (header.missed === undefined ? [header] : []));
-    await expect(restore({ revision: 30 })).rejects.toMatchObject({ code: expect.stringMatching(/^moment\./) as string });
+    await expect(restore({ revision: 30 })).rejects.toMatchObject({
+      code: expect.stringMatching(/^moment\./) as string,
+    });
   });
 
   it('does not need corrupt indexes', async () => {
@@ -179,7 +252,8 @@ describe('a restore from a change log with indexes and roll-ups', () => {
 
   it('is not listed as possible after a check has found a corrupt header that an index repeats', async () => {
     const { id } = (await listSegmentObjects(cluster))[10]!;
-    for (const name of storage.objects.keys()) if (name.includes(`/0010-${id.slice(0, -8)}`)) storage.objects.delete(name);
+    for (const name of storage.objects.keys())
+      if (name.includes(`/0010-${id.slice(0, -8)}`)) storage.objects.delete(name);
     flipByte(id, 40);
     await checkStore(cluster.store, { ring: cluster.ring, report: true });
     const { ranges } = await readRestorePoints(cluster);

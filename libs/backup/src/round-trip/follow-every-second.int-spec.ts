@@ -22,11 +22,20 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     const client = await etcd.client();
     await client.put('first', '1');
     const base = await openSnapshot(cluster.store, ring, (await backUp()).id);
-    const readReplay = async () => planReplay(base.summary, Infinity, await readSegmentsAfter(cluster, base.summary));
+    const readReplay = async () =>
+      planReplay(base.summary, Infinity, await readSegmentsAfter(cluster, base.summary));
     const verify = async () => verifyChangeLog(base, await readSegmentsAfter(cluster, base.summary), {});
     const stopping = new AbortController();
     const warnings: string[] = [];
-    const ended = followCluster({ inStore: (work) => work(cluster), connection, backUp, everyMs: 1000, hashIntervalMs: 500, signal: stopping.signal, warn: (sentence) => warnings.push(sentence) });
+    const ended = followCluster({
+      inStore: (work) => work(cluster),
+      connection,
+      backUp,
+      everyMs: 1000,
+      hashIntervalMs: 500,
+      signal: stopping.signal,
+      warn: (sentence) => warnings.push(sentence),
+    });
     let revision = base.summary.revision;
     try {
       while ((await readReplay()).segments.length < 4 || (await verify()).status === 'unverified') {

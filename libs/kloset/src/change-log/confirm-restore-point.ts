@@ -52,7 +52,8 @@ export async function chooseConfirmedPoint<Point extends ChosenPoint>(
   const memo = store.memo!;
   for (;;) {
     const corruptCount = memo.corruptDigests.size;
-    const mayHaveCorruptRollUp = (): boolean => memo.hasSeenRecentSegments && memo.corruptDigests.size > corruptCount;
+    const mayHaveCorruptRollUp = (): boolean =>
+      memo.hasSeenRecentSegments && memo.corruptDigests.size > corruptCount;
     try {
       const point = await choose();
       const isConfirmed = await confirmPoint(memo, point, time, signal);
@@ -83,7 +84,11 @@ async function confirmPoint(
     timesMs.push(+since);
   }
   if (revision !== undefined && revision > base.revision) {
-    const { replayed, withHashes } = findNeededSegments(base, revision, await readSegmentsAfter(cluster, base, signal));
+    const { replayed, withHashes } = findNeededSegments(
+      base,
+      revision,
+      await readSegmentsAfter(cluster, base, signal),
+    );
     // The replay needs these objects anyway, so one request serves both purposes.
     if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await holdSegments(cluster, replayed, signal);
     for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+timeOfId(rows.object));
@@ -91,7 +96,10 @@ async function confirmPoint(
   const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
   const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
   // A merged object has the time of its last segment.
-  return confirmClaims(memo, (name, timeMs) => fromMs <= timeMs && timeMs - (isJoinedId(name) ? timeMs % HOUR_MS : 0) <= untilMs);
+  return confirmClaims(
+    memo,
+    (name, timeMs) => fromMs <= timeMs && timeMs - (isJoinedId(name) ? timeMs % HOUR_MS : 0) <= untilMs,
+  );
 }
 
 /** The verification of a restore point replays the change log up to the next hash. */
@@ -100,21 +108,34 @@ function findNeededSegments(
   revision: number,
   segments: readonly SegmentOutline[],
 ): { readonly replayed: readonly SegmentOutline[]; readonly withHashes: readonly SegmentOutline[] } {
-  const later = segments.flatMap(({ hashes = [] }) => hashes.map((hash) => hash.revision)).filter((each) => each > revision);
+  const later = segments
+    .flatMap(({ hashes = [] }) => hashes.map((hash) => hash.revision))
+    .filter((each) => each > revision);
   const end = later.length === 0 ? revision : later.reduce((a, b) => Math.min(a, b));
   return {
     replayed: planReplay(base, end, segments).segments,
-    withHashes: segments.filter(({ hashes }) => hashes?.some((hash) => base.revision < hash.revision && hash.revision <= end)),
+    withHashes: segments.filter(({ hashes }) =>
+      hashes?.some((hash) => base.revision < hash.revision && hash.revision <= end),
+    ),
   };
 }
 
-async function holdSegments(cluster: Cluster, segments: readonly SegmentOutline[], signal: AbortSignal | undefined): Promise<void> {
+async function holdSegments(
+  cluster: Cluster,
+  segments: readonly SegmentOutline[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
   let bytes = 0;
-  const held = segments.filter(({ rows }) => !isJoinedId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES);
+  const held = segments.filter(
+    ({ rows }) => !isJoinedId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES,
+  );
   await mapConcurrently(held, READS_AT_ONCE, (segment) => readRowsIfIntact(cluster, segment, signal));
 }
 
-async function confirmClaims({ claims }: ReadMemo, isNeeded: (name: string, timeMs: number) => boolean): Promise<boolean> {
+async function confirmClaims(
+  { claims }: ReadMemo,
+  isNeeded: (name: string, timeMs: number) => boolean,
+): Promise<boolean> {
   const needed = [...claims].filter(([name, { timeMs }]) => isNeeded(name, timeMs));
   const verdicts = await mapConcurrently(needed, READS_AT_ONCE, ([, claim]) => claim.isTrue());
   for (const [name] of needed) claims.delete(name);

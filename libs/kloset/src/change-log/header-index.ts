@@ -248,19 +248,31 @@ export async function readCurrentIndexes(
  *
  * @throws StorageError; the signal's reason
  */
-export async function readIndexesSince(cluster: Cluster, sinceMs: number, signal: AbortSignal | undefined): Promise<HeaderIndex[]> {
+export async function readIndexesSince(
+  cluster: Cluster,
+  sinceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<HeaderIndex[]> {
   const { store, id } = cluster;
   if (store.memo?.usesIndexes !== true) return [];
   const listed = await readOnce(store, `indexes ${id}`, async () => {
     const all = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
     return all.length === 0 || (await hasKnownCorruption(cluster, signal)) ? [] : all;
   });
-  return readCurrentIndexes(cluster, listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs), signal);
+  return readCurrentIndexes(
+    cluster,
+    listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs),
+    signal,
+  );
 }
 
 /** After a check has found a corrupt header or a wrong index, an index would contradict the objects. */
 async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
   const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
-  const { found = [], problems = 0 } = (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
-  return problems > found.length || found.some(({ object, problem }) => object.startsWith(FOLLOWED_PREFIX) && problem !== 'missing');
+  const { found = [], problems = 0 } =
+    (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
+  return (
+    problems > found.length ||
+    found.some(({ object, problem }) => object.startsWith(FOLLOWED_PREFIX) && problem !== 'missing')
+  );
 }

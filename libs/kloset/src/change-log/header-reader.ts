@@ -33,9 +33,13 @@ export function createHeaderReader(
         const release = await requests.acquire();
         return readObjectHeaders(cluster, object, signal).finally(release);
       });
-    const index = directIds.has(id) || isRetractionId(id) ? undefined : indexes.find(({ objects }) => objects.get(id)?.size === size);
+    const index =
+      directIds.has(id) || isRetractionId(id)
+        ? undefined
+        : indexes.find(({ objects }) => objects.get(id)?.size === size);
     const entry = index?.objects.get(id);
-    if (entry === undefined || (isJoinedId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0))) return readDirectly();
+    if (entry === undefined || (isJoinedId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0)))
+      return readDirectly();
     return readOnce(store, `indexed ${key}`, () => {
       const claimed = { object, epoch: entry.epoch, headers: fromIndexEntry(index!, entry, object) };
       const isTrue = async (): Promise<boolean> => {

@@ -102,7 +102,11 @@ export async function listSegmentObjects(
 }
 
 /** Like {@link listSegmentObjects}. It also returns the series that may have segments since that time. */
-export async function listChangeLog(cluster: Place, sinceMs: number, signal: AbortSignal | undefined): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
+export async function listChangeLog(
+  cluster: Place,
+  sinceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
   // The recent segments are listed last. A roll-up that is written in between then hides nothing.
   const ordinary = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
   const series = (await listSeries(cluster, signal)).filter((each) => +timeOfId(each) + SERIES_MS > sinceMs);
@@ -110,7 +114,10 @@ export async function listChangeLog(cluster: Place, sinceMs: number, signal: Abo
   const { memo } = cluster.store;
   if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
   const boundary = idBoundary(sinceMs);
-  return { objects: sortBySegmentId([...ordinary, ...recent].filter(({ id }) => segmentIdOf(id) > boundary)), series };
+  return {
+    objects: sortBySegmentId([...ordinary, ...recent].filter(({ id }) => segmentIdOf(id) > boundary)),
+    series,
+  };
 }
 
 export function sortBySegmentId(objects: readonly ListedSegment[]): ListedSegment[] {
@@ -130,7 +137,7 @@ async function listOrdinaryObjects(
   signal: AbortSignal | undefined,
 ): Promise<readonly ListedSegment[]> {
   const memo = cluster.store.memo?.listings;
- const [key, after, listedAtMs] = [cluster.id, idBoundary(sinceMs), Date.now()];
+  const [key, after, listedAtMs] = [cluster.id, idBoundary(sinceMs), Date.now()];
   const earlier = memo?.get(key) as EarlierListing | undefined;
   if (earlier === undefined) {
     const objects = await listFolder(cluster, '', { after, signal });
@@ -162,7 +169,12 @@ export async function listSeries({ store, id }: Place, signal: AbortSignal | und
  *
  * @param ordinary the objects from the time of the first series on
  */
-async function listUncoveredSegments(cluster: Place, all: readonly string[], ordinary: readonly ListedSegment[], signal: AbortSignal | undefined): Promise<ListedSegment[]> {
+async function listUncoveredSegments(
+  cluster: Place,
+  all: readonly string[],
+  ordinary: readonly ListedSegment[],
+  signal: AbortSignal | undefined,
+): Promise<ListedSegment[]> {
   const findRollUp = createRollUpLookup(ordinary);
   const listOneSeries = async (series: string): Promise<ListedSegment[]> => {
     let number = 0;
@@ -181,16 +193,14 @@ async function listUncoveredSegments(cluster: Place, all: readonly string[], ord
 export async function listSegmentsBehindRollUps(
   cluster: Place,
   allSeries: readonly string[],
- rollUps: readonly { readonly id: string }[],
+  rollUps: readonly { readonly id: string }[],
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
   if (rollUps.length === 0) return [];
   const findRollUp = createRollUpLookup(rollUps);
   const mayHaveOne = (series: string): boolean => rollUps.some(({ id }) => fitsSeries(series, timeOfId(id)));
-  const listed = await mapConcurrently(
-    allSeries.filter(mayHaveOne),
-    SERIES_AT_ONCE,
-    (series) => listFolder(cluster, seriesPrefix(series), { signal }),
+  const listed = await mapConcurrently(allSeries.filter(mayHaveOne), SERIES_AT_ONCE, (series) =>
+    listFolder(cluster, seriesPrefix(series), { signal }),
   );
   return listed.flat().filter(({ id }) => findRollUp(batchOfId(id)) !== undefined);
 }

@@ -8,7 +8,12 @@ import { listIds } from '../store/list-ids.ts';
 import { readOnce } from '../store/read-memo.ts';
 import { type HeaderIndex, readIndexesSince } from './header-index.ts';
 import { createHeaderReader, HEADER_READS_AT_ONCE, type ReadHeaders } from './header-reader.ts';
-import { listChangeLog, type ListedSegment, listObjectsOfHour, listSegmentsBehindRollUps } from './list-change-log.ts';
+import {
+  listChangeLog,
+  type ListedSegment,
+  listObjectsOfHour,
+  listSegmentsBehindRollUps,
+} from './list-change-log.ts';
 import { arrivedBeforeRevocation, type ObjectHeaders } from './object-headers.ts';
 import { sortUniqueById } from './segment-objects.ts';
 import { type StoredSegment } from './segment.ts';
@@ -48,7 +53,8 @@ export async function* readSegmentHeaders(
 ): AsyncGenerator<StoredSegment> {
   const sinceMs = since.getTime();
   // Credentials that were issued before continuous backup was set up may not list this prefix.
-  const { objects: listed = [], series = [] } = (await ignoreObjectError(listChangeLog(cluster, sinceMs, signal), signal)) ?? {};
+  const { objects: listed = [], series = [] } =
+    (await ignoreObjectError(listChangeLog(cluster, sinceMs, signal), signal)) ?? {};
   const [indexes, corrupt] = await Promise.all([
     listed.length > MAX_READS_WITHOUT_INDEX ? readIndexesSince(cluster, sinceMs, signal) : [],
     series.length > 0 ? readCorruptDigests(cluster, signal) : new Set<string>(),
@@ -73,7 +79,11 @@ export async function readHeadersByObject(
   indexes: readonly HeaderIndex[],
   signal: AbortSignal | undefined,
 ): Promise<ObjectHeaders[]> {
-  const source = { readHeaders: createHeaderReader(cluster, indexes, signal), series: [], corrupt: new Set<string>() };
+  const source = {
+    readHeaders: createHeaderReader(cluster, indexes, signal),
+    series: [],
+    corrupt: new Set<string>(),
+  };
   const all: ObjectHeaders[] = [];
   for (const hour of Map.groupBy(objects, ({ id }) => hourOfId(id)).values()) {
     const { found, skipped } = await readHeadersOfHour(cluster, hour, source, signal);
@@ -88,10 +98,15 @@ export async function readHeadersByObject(
   return all;
 }
 
-async function readCorruptDigests(cluster: Cluster, signal: AbortSignal | undefined): Promise<ReadonlySet<string>> {
+async function readCorruptDigests(
+  cluster: Cluster,
+  signal: AbortSignal | undefined,
+): Promise<ReadonlySet<string>> {
   const { store } = cluster;
   const prefix = noteName(cluster.id, '');
-  const noted = await readOnce(store, prefix, async () => readDamagedDigests(cluster, await listIds(store, prefix, signal), () => undefined));
+  const noted = await readOnce(store, prefix, async () =>
+    readDamagedDigests(cluster, await listIds(store, prefix, signal), () => undefined),
+  );
   return new Set([...noted, ...(store.memo?.corruptDigests ?? [])]);
 }
 
@@ -100,7 +115,7 @@ async function readHeadersOfHour(
   cluster: Cluster,
   objects: readonly ListedSegment[],
   source: HeaderSource,
- signal: AbortSignal | undefined,
+  signal: AbortSignal | undefined,
   isSecondLook = false,
 ): Promise<{ readonly found: readonly ObjectHeaders[]; readonly skipped: readonly SkippedObject[] }> {
   const skipped: SkippedObject[] = [];
@@ -134,8 +149,17 @@ async function readHeadersOfHour(
     ];
     return readHeadersOfHour(cluster, current, source, signal, true);
   }
-  const withCorruptRows = source.corrupt.size === 0 ? [] : [...joined, ...single].flatMap(({ headers }) => headers.filter(({ digest }) => source.corrupt.has(digest)));
-  const behind = await listSegmentsBehindRollUps(cluster, source.series, [...skipped.filter(isUnknown), ...withCorruptRows], signal);
+  const withCorruptRows =
+    source.corrupt.size === 0
+      ? []
+      : [...joined, ...single].flatMap(({ headers }) =>
+          headers.filter(({ digest }) => source.corrupt.has(digest)),
+        );
+  const behind = await listSegmentsBehindRollUps(
+    cluster,
+    source.series,
+    [...skipped.filter(isUnknown), ...withCorruptRows],
+    signal,
+  );
   return { found: [...joined, ...single, ...(await readAll(behind.filter(isUnknown)))], skipped };
 }
-

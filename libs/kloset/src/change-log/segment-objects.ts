@@ -76,7 +76,10 @@ export async function readHeaderBytes(
 ): Promise<Uint8Array> {
   const name = changeLogObjectName(cluster, id);
   // A replay of the newest writes would otherwise read each of these small objects twice.
-  const held = isRecentId(id) && size <= FIRST_BYTES.recent ? holdObject(store, name, size, signal) : findHeldObject(store, name);
+  const held =
+    isRecentId(id) && size <= FIRST_BYTES.recent
+      ? holdObject(store, name, size, signal)
+      : findHeldObject(store, name);
   if (held !== undefined) return held;
   const most = Math.min(size, SEGMENT_BYTES.most);
   const read = (offset: number, end: number): Promise<Buffer> =>

@@ -103,7 +103,11 @@ async function readAdjacentChunks(
 }
 
 /** Like {@link readSegmentRows}, but returns undefined for a corrupt segment, and records that in the handle's memo. */
-export async function readRowsIfIntact(cluster: Cluster, head: Omit<StoredSegment, 'times'>, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> {
+export async function readRowsIfIntact(
+  cluster: Cluster,
+  head: Omit<StoredSegment, 'times'>,
+  signal: AbortSignal | undefined,
+): Promise<Uint8Array | undefined> {
   const chunk = await ignoreObjectError(readSegmentRows(cluster, head, signal), signal);
   if (chunk === undefined) cluster.store.memo?.corruptDigests.add(head.digest);
   return chunk;
@@ -116,11 +120,16 @@ async function readChunkAtKnownOffset(
 ): Promise<Uint8Array> {
   const { object, offset, size: length } = head.rows;
   const name = changeLogObjectName(id, object);
-  const held = isJoinedId(object) ? undefined : await holdObject(store, name, offset + length + TRAILER_BYTES, signal);
+  const held = isJoinedId(object)
+    ? undefined
+    : await holdObject(store, name, offset + length + TRAILER_BYTES, signal);
   // The chunk is copied, because its buffer may be transferred to another thread.
-  const chunk = held === undefined
-    ? await withMemoryBudget(store.storage.url, length, () => store.storage.get(name, { offset, length }, { signal }))
-    : new Uint8Array(held.subarray(offset, offset + length));
+  const chunk =
+    held === undefined
+      ? await withMemoryBudget(store.storage.url, length, () =>
+          store.storage.get(name, { offset, length }, { signal }),
+        )
+      : new Uint8Array(held.subarray(offset, offset + length));
   requireChunkMatchesHeader(head, chunk, name);
   return chunk;
 }

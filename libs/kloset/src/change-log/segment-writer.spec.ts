@@ -11,7 +11,13 @@ import { prune } from '../prune/prune.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { withReadMemo } from '../store/read-memo.ts';
-import { type CountingStorage, createCountingStorage, forgeIndexes, type NewStore, newStore } from '../testing/index.ts';
+import {
+  type CountingStorage,
+  createCountingStorage,
+  forgeIndexes,
+  type NewStore,
+  newStore,
+} from '../testing/index.ts';
 import { listAllChangeLogObjects, listSegmentObjects } from './list-change-log.ts';
 import { readSegmentOutlines } from './segment-header-summaries.ts';
 import { type SegmentDescription } from './segment-schema.ts';
@@ -42,16 +48,30 @@ class Follower {
   #after = 1;
 
   constructor(options: Partial<SegmentWriterOptions> = {}) {
-    this.writer = new SegmentWriter({ rollsUp: true, warn: (sentence) => warnings.push(sentence), ...options });
+    this.writer = new SegmentWriter({
+      rollsUp: true,
+      warn: (sentence) => warnings.push(sentence),
+      ...options,
+    });
   }
 
   async putNext(fields: Partial<SegmentDescription> = {}): Promise<void> {
     const [after, to] = [this.#after, this.#after + 1];
     const atMs = BEGIN_MS + (after - 1) * 20_000;
     clock.now = new Date(atMs);
-    const link = { etcdCluster: 'cdf818194e3a8c32', after, to, previous: this.#previous, connectedAt: BEGIN_MS };
+    const link = {
+      etcdCluster: 'cdf818194e3a8c32',
+      after,
+      to,
+      previous: this.#previous,
+      connectedAt: BEGIN_MS,
+    };
     const description = { ...link, times: [], writeTimes: encodeWriteTimes([[to, atMs]]), ...fields };
-    this.#previous = await this.writer.put(this.cluster, { description, rows: encodeRawRows(sampleRows(to, 1)) }, clock.now);
+    this.#previous = await this.writer.put(
+      this.cluster,
+      { description, rows: encodeRawRows(sampleRows(to, 1)) },
+      clock.now,
+    );
     this.#after = to;
   }
 
@@ -64,10 +84,13 @@ class Follower {
 }
 
 const readOutlines = (reader = cluster) => readSegmentOutlines(reader, new Date(0));
-const readSpans = async (reader = cluster): Promise<string> => (await readOutlines(reader)).map(({ after, to }) => `${after}-${to}`).join(' ');
+const readSpans = async (reader = cluster): Promise<string> =>
+  (await readOutlines(reader)).map(({ after, to }) => `${after}-${to}`).join(' ');
 const withMemo = (reader = cluster): Cluster => ({ ...reader, store: withReadMemo(reader.store) });
-const listIds = async (isWanted: (id: string) => boolean): Promise<string[]> => (await listAllChangeLogObjects(cluster)).map(({ id }) => id).filter(isWanted);
-const nameOfFirstObject = async (): Promise<string> => changeLogObjectName(cluster.id, (await listSegmentObjects(cluster))[0]!.id);
+const listIds = async (isWanted: (id: string) => boolean): Promise<string[]> =>
+  (await listAllChangeLogObjects(cluster)).map(({ id }) => id).filter(isWanted);
+const nameOfFirstObject = async (): Promise<string> =>
+  changeLogObjectName(cluster.id, (await listSegmentObjects(cluster))[0]!.id);
 
 function flipByte(name: string, position: number): void {
   const { bytes } = storage.objects.get(name)!;
@@ -98,21 +121,42 @@ describe('roll-ups', () => {
     await follower.writer.close(follower.cluster);
     const outlines = await readOutlines();
     expect(await readSpans()).toBe('1-4 4-7 7-9');
-    expect(outlines.slice(1).map(({ previous }) => previous)).toEqual(outlines.slice(0, -1).map(({ id }) => id));
+    expect(outlines.slice(1).map(({ previous }) => previous)).toEqual(
+      outlines.slice(0, -1).map(({ id }) => id),
+    );
     expect(storage.requests.filter((each) => each.startsWith('delete'))).toEqual([]);
   });
 
   it('keep the times, hashes, leases, compaction and activity of their segments', async () => {
     const follower = new Follower();
     const hashes = [{ revision: 2, compactRevision: 1, hash: 7, members: ['m1'] }];
-    const activity = (deleted: number) => [{ minute: 1, kind: 'secrets', written: 1, deleted, namespaces: [['shop', deleted]] as [string, number][] }];
+    const activity = (deleted: number) => [
+      {
+        minute: 1,
+        kind: 'secrets',
+        written: 1,
+        deleted,
+        namespaces: [['shop', deleted]] as [string, number][],
+      },
+    ];
     await follower.putNext({ leases: { a: 15 }, activity: activity(2), before: 5 });
     await follower.putNext({ hashes, compacted: [3, 1], activity: activity(3) });
     await follower.putNext({ leases: { b: 60 }, seenAt: BEGIN_MS + 41_000 });
     await follower.put(1);
     const [rollUp] = await readOutlines();
-    expect(rollUp).toMatchObject({ after: 1, to: 4, before: 5, hashes, compacted: [3, 1], leases: { a: 15, b: 60 }, seenAt: BEGIN_MS + 41_000, activity: [{ written: 2, deleted: 5, namespaces: [['shop', 5]] }] });
-    expect(decodeWriteTimes(rollUp!.writeTimes)).toEqual([2, 3, 4].map((revision) => [revision, BEGIN_MS + (revision - 2) * 20_000]));
+    expect(rollUp).toMatchObject({
+      after: 1,
+      to: 4,
+      before: 5,
+      hashes,
+      compacted: [3, 1],
+      leases: { a: 15, b: 60 },
+      seenAt: BEGIN_MS + 41_000,
+      activity: [{ written: 2, deleted: 5, namespaces: [['shop', 5]] }],
+    });
+    expect(decodeWriteTimes(rollUp!.writeTimes)).toEqual(
+      [2, 3, 4].map((revision) => [revision, BEGIN_MS + (revision - 2) * 20_000]),
+    );
   });
 
   it.each<[string, Partial<SegmentDescription>]>([
@@ -215,7 +259,13 @@ describe('a prune', () => {
     await follower.put(12);
     await follower.writer.close(follower.cluster);
     const remove = storage.delete.bind(storage);
-    jest.spyOn(storage, 'delete').mockImplementation((name) => name.includes('/0-recent/') ? Promise.reject(new StorageError('storage.locked', `${name} is locked.`)) : remove(name));
+    jest
+      .spyOn(storage, 'delete')
+      .mockImplementation((name) =>
+        name.includes('/0-recent/')
+          ? Promise.reject(new StorageError('storage.locked', `${name} is locked.`))
+          : remove(name),
+      );
     await pruneAfter(HOUR_MS);
     storage.requests.length = 0;
     await pruneAfter(HOUR_MS);
@@ -228,14 +278,17 @@ describe('a prune', () => {
 describe('header indexes', () => {
   /** The follower writes the index of the first quarter of an hour. */
   const writeIndexedLog = (): Promise<void> => new Follower().put(52);
-  const forge = (): Promise<void> => forgeIndexes(cluster, (header) => [header.after === 1 ? { ...header, to: 99 } : header]);
+  const forge = (): Promise<void> =>
+    forgeIndexes(cluster, (header) => [header.after === 1 ? { ...header, to: 99 } : header]);
 
   it('give the same headers as the objects, with fewer requests', async () => {
     await writeIndexedLog();
     const expected = await readOutlines();
     storage.requests.length = 0;
     const indexed = await readOutlines(withMemo());
-    expect(indexed.map(({ readActivity, ...outline }) => ({ activity: readActivity?.(), ...outline }))).toEqual(expected);
+    expect(
+      indexed.map(({ readActivity, ...outline }) => ({ activity: readActivity?.(), ...outline })),
+    ).toEqual(expected);
     expect(storage.requests.filter((each) => each.startsWith('get')).length).toBeLessThan(6);
   });
 
@@ -261,7 +314,10 @@ describe('header indexes', () => {
     ['corrupt', async () => flipByte(changeLogObjectName(cluster.id, (await listIds(isIndexId))[0]!), 60)],
   ])('are reported by a check and deleted by a repair if they are %s', async (_state, damage) => {
     await writeIndexedLog();
-    const findProblems = async () => (await checkStore(test.store, { ring: test.ring, report: true })).problems.map(({ object }) => object).filter((name) => name.startsWith('followed/'));
+    const findProblems = async () =>
+      (await checkStore(test.store, { ring: test.ring, report: true })).problems
+        .map(({ object }) => object)
+        .filter((name) => name.startsWith('followed/'));
     expect(await findProblems()).toEqual([]);
     await damage();
     expect(await findProblems()).toEqual([expect.stringContaining('/0-index/')]);

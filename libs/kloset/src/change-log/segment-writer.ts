@@ -29,8 +29,8 @@ export interface SegmentWriterOptions {
   readonly onPut?: ((cluster: Cluster, id: string, description?: SegmentDescription) => void) | undefined;
   readonly limitConcurrency?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
   /** Stops the writing of indexes. */
- readonly signal?: AbortSignal | undefined;
- readonly warn?: ((sentence: string) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly warn?: ((sentence: string) => void) | undefined;
 }
 
 interface OpenBatch extends Batch {
@@ -40,7 +40,7 @@ interface OpenBatch extends Batch {
 export class SegmentWriter {
   readonly #options: SegmentWriterOptions;
   readonly #background = new Set<Promise<void>>();
-  
+
   #batch: OpenBatch | undefined;
   #isMemoryShort = false;
   #nextIndexAtMs: number | undefined;
@@ -95,7 +95,6 @@ export class SegmentWriter {
 
   /** Stores the last roll-up, and waits for the uploads in the background. */
   async close(cluster: Cluster): Promise<void> {
-    
     if (this.#batch !== undefined) this.#putRollUp(cluster, this.#batch, nameRollUp(this.#batch, true));
     this.#batch = undefined;
     await this.settle();

@@ -123,7 +123,13 @@ export function putRetraction(
   missed: [after: number, before: number],
 ): Promise<string> {
   const now = new Date();
- return putSegment(cluster, { etcdCluster, timeline, after: missed[0], to: missed[0], times: [], missed }, NO_ROWS, now, newRetractionId(now));
+  return putSegment(
+    cluster,
+    { etcdCluster, timeline, after: missed[0], to: missed[0], times: [], missed },
+    NO_ROWS,
+    now,
+    newRetractionId(now),
+  );
 }
 
 function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array | undefined {

@@ -3,10 +3,12 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readPlainRecord } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type IndexPeriod, periodOfIndex } from '../format/change-log-names.ts';
-import { isJoinedId,  snapshotName, timeOfId } from '../format/object-names.ts';
+import { isJoinedId, snapshotName, timeOfId } from '../format/object-names.ts';
 import {
   containsPeriod,
-  type HeaderIndex, type IndexedSummary, type IndexEntry,
+  type HeaderIndex,
+  type IndexedSummary,
+  type IndexEntry,
   putHeaderIndex,
   readCurrentIndexes,
   selectCurrentIndexes,
@@ -62,7 +64,9 @@ export async function indexAllPeriods(cluster: Cluster, nowMs: number, signal?: 
 async function writeIndexes(
   cluster: Cluster,
   indexes: readonly ListedSegment[],
-  sinceMs: number, nowMs: number, source: Source,
+  sinceMs: number,
+  nowMs: number,
+  source: Source,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const objects = await listSegmentObjects(cluster, { sinceMs, signal });
@@ -87,10 +91,18 @@ interface PeriodContent {
   readonly snapshotIds: readonly string[];
 }
 
-async function writeIndexIfStale(cluster: Cluster, content: PeriodContent, listed: readonly ListedSegment[], source: Source, signal: AbortSignal | undefined): Promise<void> {
+async function writeIndexIfStale(
+  cluster: Cluster,
+  content: PeriodContent,
+  listed: readonly ListedSegment[],
+  source: Source,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   const { period } = content;
   // A rotated key may have been stolen, and a copy would ignore its indexes.
-  const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(({ epoch }) => epoch >= cluster.ring.epoch);
+  const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(
+    ({ epoch }) => epoch >= cluster.ring.epoch,
+  );
   const found = await collectEntries(cluster, content, indexes, signal);
   if (found.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
   const [index] = indexes;
@@ -100,17 +112,27 @@ async function writeIndexIfStale(cluster: Cluster, content: PeriodContent, liste
     found.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
     found.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;
-  const { entries, snapshots } = source === 'objects' && indexes.length > 0 ? await collectEntries(cluster, content, [], signal) : found;
+  const { entries, snapshots } =
+    source === 'objects' && indexes.length > 0 ? await collectEntries(cluster, content, [], signal) : found;
   await putHeaderIndex(cluster, period, entries, snapshots, signal);
 }
 
-async function collectEntries(cluster: Cluster, { objects, snapshotIds }: PeriodContent, indexes: readonly HeaderIndex[], signal: AbortSignal | undefined): Promise<{ readonly entries: IndexEntry[]; readonly snapshots: IndexedSummary[] }> {
-  const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(({ object, epoch, headers }) => toIndexEntry(object, epoch, headers));
+async function collectEntries(
+  cluster: Cluster,
+  { objects, snapshotIds }: PeriodContent,
+  indexes: readonly HeaderIndex[],
+  signal: AbortSignal | undefined,
+): Promise<{ readonly entries: IndexEntry[]; readonly snapshots: IndexedSummary[] }> {
+  const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(
+    ({ object, epoch, headers }) => toIndexEntry(object, epoch, headers),
+  );
   const known = new Map(indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])));
   const readSummary = async (id: string): Promise<IndexedSummary[]> => {
     if (known.has(id)) return [known.get(id)!];
     const record = await ignoreObjectError(readPlainRecord(cluster, id), signal);
-    return record === undefined ? [] : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
+    return record === undefined
+      ? []
+      : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
   };
   return { entries, snapshots: (await mapConcurrently(snapshotIds, READS_AT_ONCE, readSummary)).flat() };
 }

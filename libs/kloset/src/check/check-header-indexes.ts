@@ -1,6 +1,6 @@
-
 import {
-  digestIndexEntry, fromIndexEntry,
+  digestIndexEntry,
+  fromIndexEntry,
   openHeaderIndex,
   toIndexEntry,
 } from '../change-log/header-index.ts';

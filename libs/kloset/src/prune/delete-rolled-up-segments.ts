@@ -26,14 +26,19 @@ interface RemainingSegments {
  */
 export async function deleteRolledUpSegments(
   cluster: Cluster,
-  { recent, ordinary }: { readonly recent: readonly ListedSegment[]; readonly ordinary: readonly ListedSegment[] },
+  {
+    recent,
+    ordinary,
+  }: { readonly recent: readonly ListedSegment[]; readonly ordinary: readonly ListedSegment[] },
   now: Date,
   remove: (segments: readonly ListedSegment[]) => Promise<boolean>,
   signal: AbortSignal | undefined,
 ): Promise<RemainingSegments> {
   const uncovered: ListedSegment[] = [];
   let refusedFromMs = Infinity;
-  const bySeries = [...Map.groupBy(recent, ({ id }) => batchOfId(id).series)].sort(([a], [b]) => (a < b ? -1 : 1));
+  const bySeries = [...Map.groupBy(recent, ({ id }) => batchOfId(id).series)].sort(([a], [b]) =>
+    a < b ? -1 : 1,
+  );
   for (const [series, members] of bySeries) {
     // A merged object has the time of its last segment, which may be an hour later than the roll-up.
     const nearby = ordinary.filter(({ id }) => {
@@ -48,8 +53,10 @@ export async function deleteRolledUpSegments(
     const intactIds = new Map<ListedSegment, ReadonlySet<string>>();
     for (const batch of Map.groupBy(members, ({ id }) => batchPrefix(batchOfId(id))).values()) {
       const { id, object } = findRollUp(batchOfId(batch[0]!.id))?.rollUp ?? {};
-      if (object !== undefined && (refusedFromMs < Infinity || +now - +object.modified < SETTLED_MS)) continue;
-      if (object !== undefined && !intactIds.has(object)) intactIds.set(object, await readIntactIds(cluster, object, signal));
+      if (object !== undefined && (refusedFromMs < Infinity || +now - +object.modified < SETTLED_MS))
+        continue;
+      if (object !== undefined && !intactIds.has(object))
+        intactIds.set(object, await readIntactIds(cluster, object, signal));
       if (object === undefined || !intactIds.get(object)!.has(id!)) uncovered.push(...batch);
       else if (!(await remove(batch))) refusedFromMs = +timeOfId(series);
     }

@@ -101,7 +101,13 @@ export async function pruneChangeLog(
     const recent = left.filter(({ id }) => isRecentId(id));
     const ordinary = left.filter(({ id }) => !isRecentId(id));
     const remove = (segments: readonly ListedSegment[]) => removeAll(cluster, segments, removals);
-    const { uncovered, refusedFromMs } = await deleteRolledUpSegments(cluster, { recent, ordinary }, window.now, remove, signal);
+    const { uncovered, refusedFromMs } = await deleteRolledUpSegments(
+      cluster,
+      { recent, ordinary },
+      window.now,
+      remove,
+      signal,
+    );
     const covered = await joinOldSegments(
       cluster,
       sortBySegmentId([...ordinary, ...uncovered]),

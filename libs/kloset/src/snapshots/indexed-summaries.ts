@@ -30,7 +30,8 @@ export async function readIndexedSummaries(
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, SummaryWithEpoch>> {
   const { memo } = cluster.store;
- if (memo?.usesIndexedSummaries !== true || !memo.usesIndexes || ids.length <= MAX_RECORDS_READ) return new Map();
+  if (memo?.usesIndexedSummaries !== true || !memo.usesIndexes || ids.length <= MAX_RECORDS_READ)
+    return new Map();
   return readOnce(cluster.store, `indexed summaries ${cluster.id}`, async () => {
     const wanted = new Set(ids.slice(0, -NEWEST_RECORDS_READ));
     const found = new Map<string, SummaryWithEpoch>();
@@ -39,10 +40,11 @@ export async function readIndexedSummaries(
       const record = { epoch, encryptedSummary: Buffer.from(summary, 'base64') };
       try {
         const name = snapshotName(cluster.id, id);
-const claimed = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
-const isTrue = async (): Promise<boolean> => isDeepStrictEqual(claimed, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
-found.set(id, claimed);
-memo.claims.set(name, { timeMs: +timeOfId(id), isTrue });
+        const claimed = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
+        const isTrue = async (): Promise<boolean> =>
+          isDeepStrictEqual(claimed, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
+        found.set(id, claimed);
+        memo.claims.set(name, { timeMs: +timeOfId(id), isTrue });
       } catch (error) {
         // The caller then reads the record.
         if (!(error instanceof KlosetStoreError)) throw error;

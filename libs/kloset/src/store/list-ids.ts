@@ -2,7 +2,11 @@ import { parseObjectName } from '../format/object-names.ts';
 import { type Store } from './store.ts';
 
 /** Lists the ids of the known objects in one folder, sorted. */
-export async function listIds({ storage }: Store, prefix: string, signal: AbortSignal | undefined): Promise<string[]> {
+export async function listIds(
+  { storage }: Store,
+  prefix: string,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
   const ids: string[] = [];
   for await (const { name } of storage.list(prefix, { signal })) {
     const { kind, id } = parseObjectName(name);

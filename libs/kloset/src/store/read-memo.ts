@@ -57,9 +57,15 @@ export function findHeldObject({ memo }: Store, name: string): Promise<Buffer> |
 }
 
 /** Reads a whole object and keeps it in the memo. @returns undefined if the handle has no memo, or the memo is full */
-export function holdObject(store: Store, name: string, length: number, signal: AbortSignal | undefined): Promise<Buffer> | undefined {
+export function holdObject(
+  store: Store,
+  name: string,
+  length: number,
+  signal: AbortSignal | undefined,
+): Promise<Buffer> | undefined {
   const { memo, storage } = store;
-  if (memo === undefined || memo.heldBytes + length > MAX_HELD_OBJECT_BYTES) return findHeldObject(store, name);
+  if (memo === undefined || memo.heldBytes + length > MAX_HELD_OBJECT_BYTES)
+    return findHeldObject(store, name);
   return readOnce(store, `bytes ${name}`, () => {
     memo.heldBytes += length;
     return withMemoryBudget(storage.url, length, () => storage.get(name, { offset: 0, length }, { signal }));

@@ -19,7 +19,8 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
     await Promise.resolve();
     return handle();
   };
-  const listNames = (prefix: string, after = ''): string[] => [...objects.keys()].filter((name) => name > after && name.startsWith(prefix)).sort();
+  const listNames = (prefix: string, after = ''): string[] =>
+    [...objects.keys()].filter((name) => name > after && name.startsWith(prefix)).sort();
   const describe = (name: string): ObjectInfo | undefined => {
     const object = objects.get(name);
     return object && { name, size: object.bytes.length, modified: object.modified };
@@ -41,7 +42,8 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
         const bytes = objects.get(name)?.bytes;
         if (bytes === undefined) throw new StorageError('storage.not-found', `${name} does not exist.`);
         const { offset = 0, length = bytes.length } = range ?? {};
-        if (offset + length > bytes.length) throw new StorageError('storage.bad-range', `${name} is shorter than expected.`);
+        if (offset + length > bytes.length)
+          throw new StorageError('storage.bad-range', `${name} is shorter than expected.`);
         return Buffer.from(new Uint8Array(bytes.subarray(offset, offset + length)).buffer);
       }),
     stat: (name) => request(`stat ${name}`, () => describe(name)),

@@ -8,11 +8,23 @@ import { changeLogObjectName, timeOfId } from '../format/object-names.ts';
 const DAY_MS = 86_400_000;
 
 /** Replaces a cluster's header indexes with forged ones. @param change returns the headers that an index claims in place of one */
-export async function forgeIndexes(cluster: Cluster, change: (header: StoredSegment) => StoredSegment[]): Promise<void> {
-  for (const { id } of await listHeaderIndexes(cluster, 0)) await cluster.store.storage.delete(changeLogObjectName(cluster.id, id));
+export async function forgeIndexes(
+  cluster: Cluster,
+  change: (header: StoredSegment) => StoredSegment[],
+): Promise<void> {
+  for (const { id } of await listHeaderIndexes(cluster, 0))
+    await cluster.store.storage.delete(changeLogObjectName(cluster.id, id));
   const all = await readHeadersByObject(cluster, await listSegmentObjects(cluster), [], undefined);
   for (const [day, found] of Map.groupBy(all, ({ object }) => Math.floor(+timeOfId(object.id) / DAY_MS))) {
-    const entries = found.map(({ object, epoch, headers }) => toIndexEntry(object, epoch, headers.flatMap(change)));
-    await putHeaderIndex(cluster, { fromMs: day * DAY_MS, untilMs: (day + 1) * DAY_MS }, entries, [], undefined);
+    const entries = found.map(({ object, epoch, headers }) =>
+      toIndexEntry(object, epoch, headers.flatMap(change)),
+    );
+    await putHeaderIndex(
+      cluster,
+      { fromMs: day * DAY_MS, untilMs: (day + 1) * DAY_MS },
+      entries,
+      [],
+      undefined,
+    );
   }
 }
