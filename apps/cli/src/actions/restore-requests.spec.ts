@@ -126,6 +126,8 @@ async function restore(request: Partial<RestoreRequest>): Promise<{ revision: nu
   storage.requests.length = 0;
   const plan = await planRestore(
     await selectRestorePoint(cluster, { reference: 'latest', cluster: 'prod', ...request }),
+    // A bump makes the plan search the whole store for the highest revision.
+    { bumpRevision: 1_000_000 },
   );
   const file = await buffer((await streamOpenedSnapshot(() => Promise.resolve(plan.snapshot))).parts);
   const values = Array.from(file.toString('latin1').matchAll(/value (\d+);/g), ([, number]) =>
