@@ -133,16 +133,6 @@ async function restore(request: Partial<RestoreRequest>): Promise<{ revision: nu
   const values = Array.from(file.toString('latin1').matchAll(/value (\d+);/g), ([, number]) =>
     Number(number),
   );
-  if (process.env['DBG'])
-    console.log(
-      JSON.stringify(request),
-      storage.requests.length,
-      JSON.stringify(
-        Object.entries(
-          Object.groupBy(storage.requests, (r) => r.replace(/[0-9a-f]{32,}|\d{8}t.*z-[0-9a-f]{8}/g, '')),
-        ).map(([k, v]) => `${k} ${v!.length}`),
-      ),
-    );
   return { revision: Math.max(0, ...values), requests: storage.requests.length };
 }
 
