@@ -174,12 +174,8 @@ export { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './cha
 export { selectCurrentIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';
-export {
-  chooseConfirmedPoint,
-  LEASE_LOOKBACK_MS,
-  withRestoreMemo,
-} from './change-log/confirm-restore-point.ts';
-export { withReadMemo } from './store/read-memo.ts';
+export { chooseConfirmedPoint, LEASE_LOOKBACK_MS } from './readers/confirm-restore-point.ts';
+export { withReadMemo, withRestoreMemo } from './readers/reader-handles.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersOfObject } from './change-log/object-headers.ts';
 export { readSegmentHeaders } from './change-log/segment-headers.ts';

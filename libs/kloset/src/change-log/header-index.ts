@@ -13,7 +13,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
 import { type IndexPeriod, newIndexId, periodOfIndex } from '../format/change-log-names.ts';
-import { changeLogObjectName, FOLLOWED_PREFIX, markerName } from '../format/object-names.ts';
+import { changeLogObjectName } from '../format/object-names.ts';
 import { hasTooManyElements, parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
@@ -23,8 +23,6 @@ import { readObject, type SizeRange } from '../store/read-object.ts';
 import { type ListedSegment, listHeaderIndexes } from './list-change-log.ts';
 import { headerSchema } from './segment-schema.ts';
 import { type StoredSegment } from './segment.ts';
-import { readLastCheckReport } from '../check/check-reports.ts';
-import { listIds } from '../store/list-ids.ts';
 
 const count = z.int().nonnegative();
 const epoch = z.int().positive();
@@ -70,8 +68,6 @@ export interface HeaderIndex {
 
 const INDEX_BYTES: SizeRange = { usual: 8 * 1024 * 1024, most: MAX_UNPACKED_BYTES };
 const READS_AT_ONCE = 16;
-/** Drill reports share the folder with those of checks. */
-const MAX_REPORTS_READ = 10;
 
 /** Keeps only the last entry of `times` if `writeTimes` has the same information. */
 function withoutRedundantTimes<Header extends Pick<StoredSegment, 'times' | 'writeTimes'>>(
@@ -254,25 +250,15 @@ export async function readIndexesSince(
   signal: AbortSignal | undefined,
 ): Promise<HeaderIndex[]> {
   const { store, id } = cluster;
-  if (store.memo?.usesIndexes !== true) return [];
+  const { memo } = store;
+  if (memo?.usesIndexes !== true) return [];
   const listed = await readOnce(store, `indexes ${id}`, async () => {
     const all = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
-    return all.length === 0 || (await hasKnownCorruption(cluster, signal)) ? [] : all;
+    return all.length === 0 || (await memo.hasKnownCorruption(cluster, signal)) ? [] : all;
   });
   return readCurrentIndexes(
     cluster,
     listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs),
     signal,
-  );
-}
-
-/** After a check has found a corrupt header or a wrong index, an index would contradict the objects. */
-async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
-  const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
-  const { found = [], problems = 0 } =
-    (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
-  return (
-    problems > found.length ||
-    found.some(({ object, problem }) => object.startsWith(FOLLOWED_PREFIX) && problem !== 'missing')
   );
 }

@@ -10,7 +10,7 @@ import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
-import { withReadMemo } from '../store/read-memo.ts';
+import { withReadMemo } from '../readers/reader-handles.ts';
 import {
   type CountingStorage,
   createCountingStorage,

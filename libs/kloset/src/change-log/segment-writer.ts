@@ -130,7 +130,7 @@ export class SegmentWriter {
 
   /** @param id of the newest ordinary segment. The periods before it are complete. */
   #indexIfDue(cluster: Cluster, id: string): void {
-    const { limitConcurrency = (work) => work(), signal = new AbortController().signal } = this.#options;
+    const { limitConcurrency, signal = new AbortController().signal } = this.#options;
     const timeMs = +timeOfId(id);
     const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
     // The minimum takes effect if the clock has been set back.
@@ -140,7 +140,7 @@ export class SegmentWriter {
     const index = async (): Promise<void> =>
       indexNewPeriods(cluster, Math.min(timeMs, +(await cluster.store.storage.now())), signal);
     this.#inBackground('an index of the change log', () =>
-      limitConcurrency(index).catch((error: unknown) => {
+      (limitConcurrency?.(index) ?? index()).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       }),
     );

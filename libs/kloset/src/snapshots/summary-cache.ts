@@ -8,8 +8,7 @@ import { decryptSummary, parseSnapshotRecord } from '../objects/snapshot-record.
 import { decryptMetadata, type MetadataKeyAndContext, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type Cluster, type ClusterListing, RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { readObject } from '../store/read-object.ts';
-import { readOnce } from '../store/read-memo.ts';
-import { readIndexedSummaries, type SummaryWithEpoch } from './indexed-summaries.ts';
+import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
 
 /**
  * Listing snapshots needs only the summary of each record. The local cache keeps all summaries of a cluster
@@ -42,7 +41,7 @@ export async function withSummaryCache<T>(
   const before = decryptCacheFile(cluster, await store.cache?.get(packName, MAX_CACHE_FILE_BYTES));
   const seenSummaries = new Map<string, CachedSummary>();
   let newCount = 0;
-  const indexed = await readIndexedSummaries(
+  const indexed = await store.memo?.readIndexedSummaries?.(
     cluster,
     [...arrivals.keys()].filter((id) => !before.has(id)).sort(),
   );
@@ -54,7 +53,7 @@ export async function withSummaryCache<T>(
       seenSummaries.set(id, packed);
       return packed;
     }
-    if (indexed.has(id)) return indexed.get(id)!;
+    if (indexed?.has(id) === true) return indexed.get(id)!;
     const cacheEntry = await readOnce(store, `summary ${name} ${modified}`, () =>
       readObject(store, name, RECORD_BYTES, (bytes) => {
         const record = parseSnapshotRecord(bytes, name);

@@ -1,5 +1,7 @@
 import { withMemoryBudget } from './read-object.ts';
 import { type Store } from './store.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { type KeyRing } from '../keys/key-ring.ts';
 
 /** Several hours of a busy cluster's change log. */
 export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
@@ -12,6 +14,19 @@ export interface IndexClaim {
   readonly isTrue: () => Promise<boolean>;
 }
 
+/** A summary, and the key epoch of its record. */
+export interface SummaryWithEpoch {
+  readonly summary: SnapshotSummary;
+  readonly epoch: number;
+}
+
+/** A `Cluster`. That type and the functions that take it are declared in higher layers. */
+interface ClusterHandle {
+  readonly store: Store;
+  readonly ring: KeyRing;
+  readonly id: string;
+}
+
 /** What one read-only operation, such as a restore, has learned about a store. */
 export class ReadMemo {
   readonly results = new Map<string, Promise<unknown>>();
@@ -22,18 +37,18 @@ export class ReadMemo {
   /** The change-log listing of each cluster so far. */
   readonly listings = new Map<string, unknown>();
   usesIndexes = true;
-  /** Only a restore takes snapshot summaries from indexes. The other readers must report corrupt records. */
-  usesIndexedSummaries = false;
+  /** Only a restore has this function. See `withRestoreMemo`. */
+  readIndexedSummaries:
+    | ((cluster: ClusterHandle, ids: readonly string[]) => Promise<ReadonlyMap<string, SummaryWithEpoch>>)
+    | undefined;
+  /** Whether the indexes of a cluster must not be used. */
+  readonly hasKnownCorruption: (cluster: ClusterHandle, signal: AbortSignal | undefined) => Promise<boolean>;
   hasSeenRecentSegments = false;
   heldBytes = 0;
-}
 
-/**
- * Returns a handle for one operation that asks for the same headers several times. Only such a handle uses header indexes. A writer key
- * can forge those, so nothing that changes a store may use this handle.
- */
-export function withReadMemo(store: Store): Store {
-  return store.memo === undefined ? { ...store, memo: new ReadMemo() } : store;
+  constructor(hasKnownCorruption: ReadMemo['hasKnownCorruption']) {
+    this.hasKnownCorruption = hasKnownCorruption;
+  }
 }
 
 /**

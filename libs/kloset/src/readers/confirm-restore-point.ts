@@ -10,12 +10,12 @@ import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { isJoinedId, timeOfId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { MAX_HELD_OBJECT_BYTES, type ReadMemo, withReadMemo } from '../store/read-memo.ts';
+import { MAX_HELD_OBJECT_BYTES, type ReadMemo } from '../store/read-memo.ts';
 import { type Store } from '../store/store.ts';
-import { planReplay } from './replay-plan.ts';
-import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
-import { readRowsIfIntact } from './segment-rows.ts';
-import { readSegmentsAfter } from './timelines.ts';
+import { planReplay } from '../change-log/replay-plan.ts';
+import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from '../change-log/segment-header-summaries.ts';
+import { readRowsIfIntact } from '../change-log/segment-rows.ts';
+import { readSegmentsAfter } from '../change-log/timelines.ts';
 
 /** How long before a snapshot the change log is searched for leases that ended before the snapshot was taken. */
 export const LEASE_LOOKBACK_MS = 2 * 60 * 60_000;
@@ -29,18 +29,11 @@ interface ChosenPoint {
   readonly revision: number | undefined;
 }
 
-/** Returns the handle that a restore passes to {@link chooseConfirmedPoint}, and then reads its data through. */
-export function withRestoreMemo(store: Store): Store {
-  const handle = withReadMemo(store);
-  handle.memo!.usesIndexedSummaries = true;
-  return handle;
-}
-
 /**
  * Chooses a restore point with the help of indexes, and verifies them where the choice depends on them. After a difference or a refusal,
  * it chooses again without indexes. It also chooses again if a roll-up is corrupt, so that its recent segments take its place.
  *
- * @param store from {@link withRestoreMemo}. `choose` must read through it.
+ * @param store from `withRestoreMemo`. `choose` must read through it.
  * @param time the requested time, if there is one
  */
 export async function chooseConfirmedPoint<Point extends ChosenPoint>(

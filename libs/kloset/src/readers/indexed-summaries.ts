@@ -4,15 +4,9 @@ import { readIndexesSince } from '../change-log/header-index.ts';
 import { type Cluster, readSummaryAndEpoch } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { snapshotName, timeOfId } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { decryptSummary } from '../objects/snapshot-record.ts';
-import { readOnce } from '../store/read-memo.ts';
 
-/** A summary, and the key epoch of its record. */
-export interface SummaryWithEpoch {
-  readonly summary: SnapshotSummary;
-  readonly epoch: number;
-}
+import { decryptSummary } from '../objects/snapshot-record.ts';
+import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
 
 /** This many of the newest records are always read, because damage to them leads to warnings. */
 const NEWEST_RECORDS_READ = 4;
@@ -20,7 +14,7 @@ const NEWEST_RECORDS_READ = 4;
 const MAX_RECORDS_READ = 24;
 
 /**
- * Returns the summaries that a restore may take from indexes. Other handles get none.
+ * Returns the summaries that a restore may take from indexes.
  *
  * @param ids of the snapshots whose summaries are needed, sorted
  * @throws StorageError
@@ -30,13 +24,12 @@ export async function readIndexedSummaries(
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, SummaryWithEpoch>> {
   const { memo } = cluster.store;
-  if (memo?.usesIndexedSummaries !== true || !memo.usesIndexes || ids.length <= MAX_RECORDS_READ)
-    return new Map();
+  if (memo?.usesIndexes !== true || ids.length <= MAX_RECORDS_READ) return new Map();
   return readOnce(cluster.store, `indexed summaries ${cluster.id}`, async () => {
-    const wanted = new Set(ids.slice(0, -NEWEST_RECORDS_READ));
+    const olderIds = new Set(ids.slice(0, -NEWEST_RECORDS_READ));
     const found = new Map<string, SummaryWithEpoch>();
     const indexed = (await readIndexesSince(cluster, 0, undefined)).flatMap(({ snapshots }) => snapshots);
-    for (const { id, epoch, summary } of indexed.filter((each) => wanted.has(each.id))) {
+    for (const { id, epoch, summary } of indexed.filter((each) => olderIds.has(each.id))) {
       const record = { epoch, encryptedSummary: Buffer.from(summary, 'base64') };
       try {
         const name = snapshotName(cluster.id, id);

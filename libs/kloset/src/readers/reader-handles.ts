@@ -1,0 +1,37 @@
+/* Creates the store handles that use header indexes. A writer key can forge those, so nothing that changes a store may use such a handle. */
+import { readLastCheckReport } from '../check/check-reports.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { FOLLOWED_PREFIX, markerName } from '../format/object-names.ts';
+import { listIds } from '../store/list-ids.ts';
+import { ReadMemo } from '../store/read-memo.ts';
+import { type Store } from '../store/store.ts';
+import { readIndexedSummaries } from './indexed-summaries.ts';
+
+/** Drill reports share the folder with those of checks. */
+const MAX_REPORTS_READ = 10;
+
+/** Returns a handle for one read-only operation that asks for the same headers several times. */
+export function withReadMemo(store: Store): Store {
+  return store.memo === undefined ? { ...store, memo: new ReadMemo(hasKnownCorruption) } : store;
+}
+
+/**
+ * Returns the handle that a restore passes to `chooseConfirmedPoint`, and then reads its data through. It also takes snapshot summaries
+ * from indexes. The other readers do not, because they must report corrupt records.
+ */
+export function withRestoreMemo(store: Store): Store {
+  const handle = withReadMemo(store);
+  handle.memo!.readIndexedSummaries = readIndexedSummaries;
+  return handle;
+}
+
+/** After a check has found a corrupt header or a wrong index, an index would contradict the objects. */
+async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
+  const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
+  const { found = [], problems = 0 } =
+    (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
+  return (
+    problems > found.length ||
+    found.some(({ object, problem }) => object.startsWith(FOLLOWED_PREFIX) && problem !== 'missing')
+  );
+}
