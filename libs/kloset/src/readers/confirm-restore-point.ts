@@ -119,10 +119,12 @@ async function holdSegments(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let bytes = 0;
-  const held = segments.filter(
+  const fittingSegments = segments.filter(
     ({ rows }) => !isJoinedId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES,
   );
-  await mapConcurrently(held, READS_AT_ONCE, (segment) => readRowsIfIntact(cluster, segment, signal));
+  await mapConcurrently(fittingSegments, READS_AT_ONCE, (segment) =>
+    readRowsIfIntact(cluster, segment, signal),
+  );
 }
 
 async function confirmClaims(
