@@ -11,11 +11,12 @@ export interface MeasuredRun {
 
 const SAMPLE_MS = 10;
 
-/** Runs a program to completion and measures its time and memory. Rejects if the program fails. */
+/** Runs a program to completion and measures its time and memory. Rejects if it ends with another exit code. */
 export function runAndMeasure(
   program: string,
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
+  exitCodes: readonly number[] = [0],
 ): Promise<MeasuredRun> {
   return new Promise((resolve, reject) => {
     const start = performance.now();
@@ -35,7 +36,7 @@ export function runAndMeasure(
     child.once('close', (code) => {
       clearInterval(sampler);
       const ms = performance.now() - start;
-      if (code === 0) resolve({ ms, peakRss, stdout });
+      if (code !== null && exitCodes.includes(code)) resolve({ ms, peakRss, stdout });
       else reject(new Error(`${program} ${args.join(' ')} ended with ${code ?? 'a signal'}:\n${stderr}`));
     });
   });

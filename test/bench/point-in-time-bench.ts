@@ -1,130 +1,211 @@
 /**
- * Measures the slowest point-in-time restores, and the size of a store with a week of change log. The baseline of every restore is that
- * of the same database from a store with one snapshot and no change log.
+ * Measures restores from a week of change log: their time, their requests, and the size of the store. The baseline of every restore is
+ * that of the same database from a store with one snapshot and no change log.
  *
- *   npm run bench -- point-in-time [--megabytes=400] [--hours=4] [--scheduled-hours=2] [--rounds=5] [--latency=30] [--folder=FOLDER]
+ *   npm run bench -- point-in-time [--megabytes=400] [--days=7] [--rounds=5] [--latency=30] [--only=size,time,requests,latency,day]
+ *     [--folder=FOLDER] [--steps=N]
  *
- * `--folder` keeps the stores for further runs. `--latency=0` leaves out MinIO.
+ * Building the stores is slow. `--folder` keeps them for further runs, and `--steps` ends a run after that many
+ * steps of building them. `--days=0` generates nothing around the recorded hours.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { openStorage } from '@etcd-kloset/storage';
-import { requireEtcd } from '@etcd-kloset/testing';
+import { readSnapshotCatalog } from '@etcd-kloset/catalog';
+import { isExtraBase, planForget, readPlainRecord } from '@etcd-kloset/kloset';
+import { timeOfRevision } from './generate-week.ts';
 import { median, runAndMeasure } from './measured-run.ts';
-import { buildStores, CLUSTER, DESCRIPTION_FILE, type StoresDescription } from './point-in-time-stores.ts';
-import { startMinioBackend } from './remote-places.ts';
+import { buildStores, listFiles, openCluster, PASSPHRASE, type Stores } from './point-in-time-stores.ts';
+import { CLUSTER } from './record-history.ts';
 import { formatMegabytes, formatSeconds, numberOption, printMeasurement } from './report.ts';
+import { serveFolderAsS3 } from './serve-folder-as-s3.ts';
 
-const STORES = ['baseline', 'followed', 'pruned'] as const;
-const HOURS_PER_WEEK = 168;
 const ROUNDS = numberOption('rounds', 5);
-const LATENCY_MS = numberOption('latency', 30);
+const textOption = (name: string): string | undefined =>
+  process.argv.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
+const parts = (textOption('only') ?? 'size,time,requests,latency,day').split(',');
+
+interface RestorePoint {
+  readonly name: string;
+  readonly store: string;
+  readonly revision: number;
+  readonly time: string;
+  /** etcd has not yet computed a hash that covers the newest changes. */
+  readonly isVerified: boolean;
+}
 
 if (spawnSync(process.execPath, ['apps/cli/build.ts'], { stdio: 'inherit' }).status !== 0) process.exit(1);
-await requireEtcd('3.5', console.log);
-const keptFolder = process.argv.find((arg) => arg.startsWith('--folder='))?.slice('--folder='.length);
-const folder = keptFolder ?? mkdtempSync(path.join(tmpdir(), 'etcd-kloset-bench-'));
+const folder = textOption('folder') ?? mkdtempSync(path.join(tmpdir(), 'etcd-kloset-bench-'));
+const inFolder = (name: string): string => path.join(folder, name);
 try {
   mkdirSync(folder, { recursive: true });
-  const megabytes = numberOption('megabytes', 400);
-  if (!existsSync(path.join(folder, DESCRIPTION_FILE)))
-    await buildStores(folder, {
-      megabytes,
-      hours: numberOption('hours', 4),
-      scheduledHours: numberOption('scheduled-hours', 2),
-      minuteMs: Math.max(200, megabytes * 1.25),
-    });
-  const stores = JSON.parse(readFileSync(path.join(folder, DESCRIPTION_FILE), 'utf8')) as StoresDescription;
-  console.log(`\n## Point-in-time restores of a database of ${formatMegabytes(stores.databaseBytes)}`);
-  printStoreSize(stores);
-  if (ROUNDS > 0) await compareRestores(stores, 'a folder', (name) => path.join(folder, name));
-  if (ROUNDS > 0 && LATENCY_MS > 0) await compareRestoresWithLatency(stores);
+  writeFileSync(inFolder('passphrase'), PASSPHRASE, { mode: 0o600 });
+  const stores = await buildStores(folder, {
+    megabytes: numberOption('megabytes', 400),
+    days: numberOption('days', 7),
+    maxSteps: numberOption('steps', Infinity),
+  });
+  if (stores !== undefined) await measure(stores);
 } finally {
-  if (keptFolder === undefined) rmSync(folder, { recursive: true });
+  if (textOption('folder') === undefined) rmSync(folder, { recursive: true });
 }
 
-/** The ratio is an upper bound, because its baseline keeps no snapshot except the first. */
-function printStoreSize({ hours, segments, changeLogBytes, snapshots }: StoresDescription): void {
-  console.log(`  ${hours} hours of change log: ${segments} objects, ${formatMegabytes(changeLogBytes)}`);
-  for (const { revision, addedBytes, isExtra, isIncremental } of snapshots)
-    console.log(
-      `  ${isExtra ? 'extra' : 'scheduled'} ${isIncremental ? 'incremental' : 'full'} snapshot of revision ${revision}: ${formatMegabytes(addedBytes)}`,
-    );
-  const [first = 0, ...later] = snapshots.map(({ addedBytes }) => addedBytes);
-  const withoutBases = first + (changeLogBytes / hours) * HOURS_PER_WEEK;
-  const bases = Math.max(HOURS_PER_WEEK, (later.length / hours) * HOURS_PER_WEEK) * Math.max(...later);
-  printMeasurement(
-    'a week with all base snapshots / with only the first (extrapolated)',
-    (withoutBases + bases) / withoutBases,
-    1.4,
-  );
-}
-
-async function compareRestoresWithLatency(stores: StoresDescription): Promise<void> {
-  const minio = await startMinioBackend();
+async function measure(stores: Stores): Promise<void> {
+  console.log(`\n## Point-in-time restores of a database of ${formatMegabytes(stores.databaseBytes)}`);
+  const hasWeek = 'seconds' in stores.weeks;
+  const points = await choosePoints(stores);
+  if (parts.includes('size') && hasWeek) await compareStoreSizes();
+  if (parts.includes('time')) await compareRestores(points, 'a folder', inFolder);
+  if (parts.includes('day') && hasWeek) await compareCommandsWithDayOfLog();
+  if (!parts.includes('requests') && !parts.includes('latency')) return;
+  const server = await serveFolderAsS3(folder, [
+    ...new Set(['baseline', ...points.map(({ store }) => store)]),
+  ]);
   try {
-    Object.assign(process.env, minio.env);
-    for (const name of STORES) {
-      const source = await openStorage(path.join(folder, name));
-      const target = await openStorage(minio.url(name, 'straight'));
-      for await (const object of source.list(''))
-        await target.put(object.name, await source.get(object.name));
-      await Promise.all([source.close(), target.close()]);
+    Object.assign(process.env, server.env);
+    for (const point of parts.includes('requests') ? [undefined, ...points] : []) {
+      await timeRestore(server.url(point?.store ?? 'baseline'), point);
+      const requests = server.requests.splice(0);
+      const listings = requests.filter((request) => request.includes('list-type')).length;
+      printMeasurement(
+        `requests for ${point?.name ?? 'the baseline'}, with ${listings} listings`,
+        requests.length,
+        300,
+      );
     }
-    minio.proxy!.slow({ delayMs: LATENCY_MS / 2 });
-    await compareRestores(stores, `MinIO with ${LATENCY_MS} ms of latency`, (name) =>
-      minio.url(name, 'proxy'),
-    );
+    server.latencyMs = numberOption('latency', 30);
+    if (parts.includes('latency'))
+      await compareRestores(points, `S3 with ${server.latencyMs} ms of latency`, (store) =>
+        server.url(store),
+      );
   } finally {
-    await minio.stop();
+    server.close();
   }
 }
 
-/** The longest replays end just before the history that the next snapshot holds. */
+/** The longest replay ends just before the history that the follower's extra snapshot holds. A typical one is half an hour long. */
+async function choosePoints({ weeks, hourStarts }: Stores): Promise<RestorePoint[]> {
+  const extra = (await readSnapshotCatalog(await openCluster(inFolder('recorded')))).intact.find(isExtraBase);
+  const [lastHour, newest] = hourStarts.slice(-2) as [number, number];
+  const typical = Math.floor((lastHour + newest) / 2);
+  const candidates = [
+    ['minutes', 'a typical point', typical],
+    ['minutes', 'the longest replay', extra && extra.compactRevision - 1],
+    ['seconds', 'the longest replay', extra && extra.compactRevision - 1],
+    ['seconds' in weeks ? 'seconds' : 'minutes', 'the newest point', newest],
+  ] as const;
+  return candidates.flatMap(([store, name, revision]) => {
+    const week = weeks[store];
+    if (week === undefined || revision === undefined) return [];
+    const point = {
+      revision,
+      time: new Date(timeOfRevision(week, revision)).toISOString(),
+      isVerified: revision < newest,
+    };
+    return [store, `${store}-pruned`].map((each) => ({ ...point, store: each, name: `${name} of ${each}` }));
+  });
+}
+
+/** Earlier releases had no replay limit, and wrote no header indexes. `--keep-last 1` gives the largest difference. */
+async function compareStoreSizes(): Promise<void> {
+  const cluster = await openCluster(inFolder('minutes'));
+  const sizeOf = async (store: string, minReplayLimitBytes?: number): Promise<number> => {
+    const { decisions } = await planForget(cluster, { rules: { last: 1 }, minReplayLimitBytes });
+    const kept = decisions.filter(({ keep }) => keep);
+    const records = await Promise.all(kept.map(({ snapshot }) => readPlainRecord(cluster, snapshot.id)));
+    const objects = new Map(records.flatMap(({ needs }) => needs.map(({ digest, size }) => [digest, size])));
+    const snapshotBytes = [...objects.values()].reduce((sum, size) => sum + size, 0);
+    const logBytes = listFiles(inFolder(`${store}/followed`))
+      .filter((name) => minReplayLimitBytes === undefined || !name.includes('index'))
+      .reduce((sum, name) => sum + statSync(inFolder(`${store}/followed/${name}`)).size, 0);
+    console.log(
+      `  ${kept.length} snapshots with ${formatMegabytes(snapshotBytes)}, and ${formatMegabytes(logBytes)} of change log`,
+    );
+    return snapshotBytes + logBytes;
+  };
+  const ratio = (await sizeOf('minutes-pruned')) / (await sizeOf('minutes-pruned', Infinity));
+  printMeasurement('the size of a pruned week / with one base snapshot a day and no indexes', ratio, 1.4);
+}
+
 async function compareRestores(
-  { snapshots }: StoresDescription,
+  points: readonly RestorePoint[],
   where: string,
   urlOf: (store: string) => string,
 ): Promise<void> {
-  const replays = snapshots.slice(1).map(({ compactRevision, isExtra }, index) => ({
-    revision: compactRevision - 1,
-    length: compactRevision - 1 - snapshots[index]!.revision,
-    isExtra,
-  }));
-  const longest = [...Map.groupBy(replays, ({ isExtra }) => isExtra).values()].map((group) =>
-    group.reduce((a, b) => (b.length >= a.length ? b : a)),
+  const [baseline, ...times] = await measureInTurn(
+    [undefined, ...points].map((point) => () => timeRestore(urlOf(point?.store ?? 'baseline'), point)),
   );
-  const cases = STORES.slice(1).flatMap((store) =>
-    longest.map((replay) => ({ ...replay, store, times: [] as number[] })),
-  );
-  const baselineTimes: number[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
-    baselineTimes.push(await timeRestore(urlOf('baseline')));
-    for (const { store, revision, times } of cases)
-      times.push(await timeRestore(urlOf(store), '--revision', String(revision)));
-  }
-  console.log(`  from ${where}: the baseline takes ${formatSeconds(median(baselineTimes))}`);
-  for (const { store, length, isExtra, times } of cases)
-    printMeasurement(
-      `${length} revisions before ${isExtra ? 'an extra' : 'a scheduled'} snapshot, ${store === 'pruned' ? 'after' : 'before'} prune, in ${formatSeconds(median(times))} / the baseline`,
-      median(times) / median(baselineTimes),
-      1.5,
-    );
+  console.log(`  from ${where}: the baseline takes ${formatSeconds(baseline!)}`);
+  for (const [index, ms] of times.entries())
+    printMeasurement(`${points[index]!.name}, in ${formatSeconds(ms)} / the baseline`, ms / baseline!, 1.5);
 }
 
-/** Restores to a file without a cache, and requires a verified result. */
-async function timeRestore(store: string, ...options: readonly string[]): Promise<number> {
-  const [output, passphrase] = [path.join(folder, 'restored'), path.join(folder, 'passphrase')];
-  // A test store's passphrase has no key stretching, so it unlocks as fast as an identity.
-  writeFileSync(passphrase, 'open sesame', { mode: 0o600 });
-  const { ms, stdout } = await runAndMeasure(process.execPath, [
-    ...['apps/cli/dist/etcd-kloset.js', 'restore', 'latest', '--json', '--no-cache', '--output', output],
-    ...['--store', store, '--cluster', CLUSTER, '--passphrase-file', passphrase, ...options],
-  ]);
-  rmSync(output);
-  const { verification } = JSON.parse(stdout) as { verification: string };
-  if (verification !== 'verified') throw new Error(`the restore from ${store} is ${verification}`);
+async function compareCommandsWithDayOfLog(): Promise<void> {
+  const commands: Record<string, (store: string) => Promise<number>> = {
+    'restore latest': (store) => timeRestore(store),
+    status: async (store) => (await runCommand(store, 'status')).ms,
+    'restore-points': async (store) => (await runCommand(store, 'restore-points')).ms,
+  };
+  for (const [name, run] of Object.entries(commands)) {
+    const [without, withLog] = await measureInTurn(
+      ['no-log', 'day'].map((store) => () => run(inFolder(store))),
+    );
+    printMeasurement(
+      `${name}: seconds that a day of change log adds to ${formatSeconds(without!)}`,
+      (withLog! - without!) / 1000,
+      0.2,
+    );
+  }
+}
+
+/** Returns the median of each measurement. They alternate, so that a slow period of the machine affects all of them. */
+async function measureInTurn(measurements: readonly (() => Promise<number>)[]): Promise<number[]> {
+  const times = measurements.map((): number[] => []);
+  for (let round = 0; round < ROUNDS; round++)
+    for (const [index, run] of measurements.entries()) times[index]!.push(await run());
+  return times.map(median);
+}
+
+/** Restores to a file, and requires the expected revision and verification. */
+async function timeRestore(store: string, point?: RestorePoint): Promise<number> {
+  const time = point === undefined ? [] : ['--time', point.time];
+  const { ms, stdout } = await runCommand(
+    store,
+    'restore',
+    'latest',
+    '--output',
+    inFolder('restored'),
+    ...time,
+  );
+  rmSync(inFolder('restored'));
+  const { verification, revision } = JSON.parse(stdout) as { verification: string; revision: number };
+  if (
+    verification !== (point?.isVerified === false ? 'unverified' : 'verified') ||
+    revision !== (point?.revision ?? revision)
+  )
+    throw new Error(
+      `the restore of ${point?.name ?? store} gave revision ${revision}, which is ${verification}`,
+    );
   return ms;
+}
+
+/** No command has a cache. `status` exits with code 1, because the generated follower has stopped. */
+function runCommand(store: string, ...words: readonly string[]) {
+  const options = [
+    '--json',
+    '--no-cache',
+    '--store',
+    store,
+    '--cluster',
+    CLUSTER,
+    '--passphrase-file',
+    inFolder('passphrase'),
+  ];
+  return runAndMeasure(
+    process.execPath,
+    ['apps/cli/dist/etcd-kloset.js', ...words, ...options],
+    {},
+    words[0] === 'status' ? [0, 1] : [0],
+  );
 }

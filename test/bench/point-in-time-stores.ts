@@ -1,112 +1,150 @@
-/* Builds the stores of the point-in-time benchmark from a Kubernetes-like load. */
-import { cpSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { backupCluster } from '@etcd-kloset/backup';
-import { readSnapshotCatalog } from '@etcd-kloset/catalog';
-import { applyForgetPlan, clusterByName, isExtraBase, planForget, prune } from '@etcd-kloset/kloset';
-import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
-import { churnKubeHour, type EtcdClient, EtcdCluster, fillKube } from '@etcd-kloset/testing';
-import { makeTestStore, type TestStore } from '../e2e/support/test-store.ts';
-import { followDuring } from './follow-during.ts';
-
-export const CLUSTER = 'bench';
-export const DESCRIPTION_FILE = 'stores.json';
-
-export interface StoresDescription {
-  readonly databaseBytes: number;
-  readonly hours: number;
-  readonly segments: number;
-  readonly changeLogBytes: number;
-  readonly snapshots: readonly {
-    readonly revision: number;
-    readonly compactRevision: number;
-    readonly addedBytes: number;
-    readonly isExtra: boolean;
-    readonly isIncremental: boolean;
-  }[];
-}
-
-interface Load {
-  readonly megabytes: number;
-  readonly hours: number;
-  /** A backup is scheduled after each of the first hours. After those, only the follower takes snapshots. */
-  readonly scheduledHours: number;
-  /** The real time that a simulated minute takes. */
-  readonly minuteMs: number;
-}
-
-/**
- * Creates three stores in a folder: `followed` with a change log, `pruned` after `forget --keep-last 1` and `prune`, and `baseline`
- * with nothing but one backup of the same database.
+/*
+ * Builds the stores of the point-in-time benchmark in steps, which a later run does not repeat.
+ *
+ * `minutes` has the default interval, and begins with the recorded hours. `seconds` ends with them, and its last day has an interval of
+ * one second. Its other days look as they do once the one-second segments are deleted. `day` is its last day alone, and `no-log` has only
+ * the snapshots of that day. The weeks end at midnight, when a restore needs the most header indexes.
  */
+import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import {
+  applyForgetPlan,
+  type Cluster,
+  clusterByName,
+  openStore,
+  ownerRing,
+  planForget,
+  prune,
+  timeOfId,
+  openOwnerKeys,
+} from '@etcd-kloset/kloset';
+import { openStorage } from '@etcd-kloset/storage';
+import { generateHours, HOUR_MS, type Progress, type Week } from './generate-week.ts';
+import { CLUSTER, recordHistory, type Recording } from './record-history.ts';
+
+/** A test store's passphrase has no key stretching, so it unlocks as fast as an identity. */
+export const PASSPHRASE = 'open sesame';
+const DAY_MS = 24 * HOUR_MS;
+/** Whether a scheduled backup precedes each recorded hour. Where one is missing, the follower takes an extra base snapshot. */
+const RECORDED_HOURS = [true, true, false, true];
+
+export interface Stores extends Recording {
+  /** The weeks by the name of their store. */
+  readonly weeks: Readonly<Record<string, Week>>;
+  readonly endMs: number;
+}
+
+interface Options {
+  readonly megabytes: number;
+  /** With 0, there is only the store `minutes`, with two recorded hours and hourly backups. */
+  readonly days: number;
+  /** How many steps this run may take. */
+  readonly maxSteps: number;
+}
+
+/** @returns undefined if steps are left */
 export async function buildStores(
   folder: string,
-  { megabytes, hours, scheduledHours, minuteMs }: Load,
-): Promise<void> {
-  const [followed, baseline] = await Promise.all([makeTestStore(), makeTestStore()]);
-  const etcd = await EtcdCluster.start({ flags: ['--quota-backend-bytes=8000000000'] });
-  const { endpoints } = etcd;
-  const backUp = ({ store, owner: ring }: TestStore) =>
-    backupCluster({ store, ring, cluster: CLUSTER, connection: { endpoints }, isFollowed: true });
-  const save = ({ storeFolder }: TestStore, name: string): void =>
-    cpSync(storeFolder, path.join(folder, name), { recursive: true, preserveTimestamps: true });
+  { megabytes, days, maxSteps }: Options,
+): Promise<Stores | undefined> {
+  const file = path.join(folder, 'steps.json');
+  const results = (existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {}) as Record<string, unknown>;
+  const unfinished = new Error('steps are left');
+  let stepsLeft = maxSteps;
+  const step = async <T>(name: string, work: () => T | Promise<T>): Promise<T> => {
+    if (name in results) return results[name] as T;
+    if (stepsLeft-- <= 0) throw unfinished;
+    console.log(`  preparing: ${name}`);
+    results[name] = (await work()) ?? null;
+    writeFileSync(file, JSON.stringify(results));
+    return results[name] as T;
+  };
+  const inFolder = (name: string): string => path.join(folder, name);
   try {
-    const client = await etcd.client();
-    const state = await fillKube(client, { targetBytes: megabytes * 1e6 });
-    await churnKubeHour(client, state);
-    await backUp(followed);
-    const write = async () => {
-      for (let hour = 1; ; hour++) {
-        const report = await churnKubeHour(paceByMinute(client, minuteMs), state);
-        if (hour <= scheduledHours) await backUp(followed);
-        if (hour === hours) return report;
+    const recordedHours = days === 0 ? RECORDED_HOURS.slice(0, 2) : RECORDED_HOURS;
+    const { endMs, ...recording } = await step('recording', async () => ({
+      ...(await recordHistory(folder, megabytes, recordedHours)),
+      endMs: Date.now() - (Date.now() % DAY_MS),
+    }));
+    const hours = Math.max(recordedHours.length, 24 * days);
+    const minutes = { startMs: endMs - hours * HOUR_MS, recordedFrom: 0, hourStarts: recording.hourStarts };
+    const weeks = {
+      minutes,
+      ...(days > 0 && { seconds: { ...minutes, recordedFrom: hours - recordedHours.length } }),
+    };
+    for (const [name, week] of Object.entries(weeks)) {
+      await step(name, () =>
+        linkStore(
+          inFolder('recorded'),
+          inFolder(name),
+          (object) => !/^followed\/|\/snapshots\//.test(object),
+        ),
+      );
+      const [recorded, target] = [await openCluster(inFolder('recorded')), await openCluster(inFolder(name))];
+      let progress: Progress = {};
+      for (let from = 0; from < hours; from += 24) {
+        const until = Math.min(hours, from + 24);
+        const everyMs = name === 'seconds' && until === hours ? 1000 : 60_000;
+        progress = await step(`${name}, hours ${from} to ${until}`, () =>
+          generateHours(recorded, { target, folder: inFolder(name) }, week, {
+            from,
+            until,
+            everyMs,
+            progress,
+          }),
+        );
       }
-    };
-    const log = await followDuring(followed, CLUSTER, endpoints, write, {
-      everyMs: minuteMs,
-      takesExtraBases: true,
-    });
-    await backUp(baseline);
-    save(baseline, 'baseline');
-    save(followed, 'followed');
-    const cluster = clusterByName(followed.store, followed.owner, CLUSTER);
-    const description: StoresDescription = {
-      databaseBytes: (await client.status()).dbSize,
-      hours,
-      segments: log.objects,
-      changeLogBytes: log.sent,
-      snapshots: (await readSnapshotCatalog(cluster)).intact.map((summary) => ({
-        revision: summary.revision,
-        compactRevision: summary.compactRevision,
-        addedBytes: summary.bytes.added,
-        isExtra: isExtraBase(summary),
-        isIncremental: summary.basis?.full !== undefined,
-      })),
-    };
-    await applyForgetPlan(await planForget(cluster, { rules: { last: 1 } }));
-    await prune(followed.store, followed.owner);
-    // `prune` merges only segments that are more than an hour old.
-    await joinSegmentsNow(cluster);
-    save(followed, 'pruned');
-    writeFileSync(path.join(folder, DESCRIPTION_FILE), JSON.stringify(description));
-  } finally {
-    await Promise.all([etcd.stop(), followed.remove(), baseline.remove()]);
+      await step(`${name}-pruned`, () => pruneCopy(inFolder(name), inFolder(`${name}-pruned`)));
+    }
+    if (days > 0)
+      await step('day', () => {
+        linkStore(inFolder('seconds'), inFolder('day'), (object) => !isDatedUpTo(object, endMs - DAY_MS));
+        linkStore(inFolder('day'), inFolder('no-log'), (object) => !object.startsWith('followed/'));
+      });
+    return { ...recording, weeks, endMs };
+  } catch (error) {
+    if (error === unfinished) return undefined;
+    throw error;
   }
 }
 
-/** Slows the load down to one segment per simulated minute. The load grants one lease in each minute. */
-function paceByMinute(client: EtcdClient, minuteMs: number): EtcdClient {
-  let dueAt = performance.now();
-  const grantLease: EtcdClient['grantLease'] = async (...lease) => {
-    await sleep(Math.max(0, dueAt - performance.now()));
-    dueAt += minuteMs;
-    return client.grantLease(...lease);
-  };
-  return new Proxy(client, {
-    get(target, name) {
-      const value: unknown = name === 'grantLease' ? grantLease : Reflect.get(target, name);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  });
+export async function openCluster(folder: string): Promise<Cluster> {
+  const store = await openStore(await openStorage(folder));
+  return clusterByName(
+    store,
+    ownerRing(await openOwnerKeys(store, { identities: [], passphrases: [PASSPHRASE] })),
+    CLUSTER,
+  );
+}
+
+export function listFiles(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => path.relative(folder, path.join(parentPath, name)));
+}
+
+/** Objects never change, so the stores can share their files. */
+function linkStore(source: string, target: string, includes: (object: string) => boolean): void {
+  rmSync(target, { recursive: true, force: true });
+  for (const object of listFiles(source).filter(includes)) {
+    mkdirSync(path.dirname(path.join(target, object)), { recursive: true });
+    linkSync(path.join(source, object), path.join(target, object));
+  }
+}
+
+function isDatedUpTo(object: string, timeMs: number): boolean {
+  const [time] = /\d{8}t\d{9}z/.exec(object) ?? [];
+  return time !== undefined && +timeOfId(`${time}-`) <= timeMs;
+}
+
+/** Runs `forget --keep-last 1`, and `prune` now and some hours later, when it deletes what it has merged. */
+async function pruneCopy(source: string, target: string): Promise<void> {
+  linkStore(source, target, () => true);
+  const cluster = await openCluster(target);
+  await applyForgetPlan(await planForget(cluster, { rules: { last: 1 } }));
+  for (const hoursLater of [0, 3]) {
+    const now = (): Date => new Date(Date.now() + hoursLater * HOUR_MS);
+    const storage = { ...cluster.store.storage, now: () => Promise.resolve(now()) };
+    await prune({ ...cluster.store, storage }, cluster.ring, { now, keepFollowedMs: 30 * DAY_MS });
+  }
 }

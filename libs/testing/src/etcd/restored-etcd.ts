@@ -30,24 +30,30 @@ export class RestoredEtcd {
     tools: EtcdTools,
     file: string,
     flags: readonly string[] = [],
+    serverFlags: readonly string[] = [],
   ): Promise<RestoredEtcd> {
-    return RestoredEtcd.from(tools, async ({ name, peerUrl, dataDir }) => {
-      const where = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
-      const program = tools.etcdutl ?? tools.etcdctl;
-      await run(
-        program,
-        ['snapshot', 'restore', file, ...where, '--initial-cluster', `${name}=${peerUrl}`, ...flags],
-        {
-          env: { ...process.env, ETCDCTL_API: '3' },
-        },
-      );
-    });
+    return RestoredEtcd.from(
+      tools,
+      async ({ name, peerUrl, dataDir }) => {
+        const where = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
+        const program = tools.etcdutl ?? tools.etcdctl;
+        await run(
+          program,
+          ['snapshot', 'restore', file, ...where, '--initial-cluster', `${name}=${peerUrl}`, ...flags],
+          {
+            env: { ...process.env, ETCDCTL_API: '3' },
+          },
+        );
+      },
+      serverFlags,
+    );
   }
 
   /** Calls `restore` to create a data directory for the given member, and starts etcd on it. */
   static async from(
     tools: EtcdTools,
     restore: (member: { name: string; peerUrl: string; dataDir: string }) => Promise<void>,
+    serverFlags: readonly string[] = [],
   ): Promise<RestoredEtcd> {
     const folder = await mkdtemp(path.join(DISK_TMPDIR, 'etcd-kloset-restored-'));
     const reaper = startReaper(folder);
@@ -59,7 +65,7 @@ export class RestoredEtcd {
         folder,
         ports: { client, peer, metrics },
         scheme: 'http',
-        flags: ['--unsafe-no-fsync', '--logger=zap'],
+        flags: ['--unsafe-no-fsync', '--logger=zap', ...serverFlags],
         reaper,
       });
       await restore(member);
