@@ -21,7 +21,15 @@ export function outlineSegment(header: StoredSegment): SegmentOutline {
   const { times: _times, several, ...outline } = header;
   const laterRowCrcs =
     several && new Map(several.map(([revision, ...crcs]) => [revision!, checksumLaterRows(crcs)]));
-  return { ...outline, writeTimes: readWriteTimes(header), receivedMs: lastReceivedMs(header), laterRowCrcs };
+  const result = {
+    ...outline,
+    writeTimes: readWriteTimes(header),
+    receivedMs: lastReceivedMs(header),
+    laterRowCrcs,
+  };
+  const { readActivity } = header;
+  // The property is not enumerable, so that copying an outline does not parse the counts of its index.
+  return readActivity ? Object.defineProperty(result, 'activity', { get: readActivity }) : result;
 }
 
 /**
