@@ -23,6 +23,8 @@ const MIN_INTERVAL_MS = 10 * 60_000;
 /** The follower looks at the store again after at least this share of the limit. It also delays each look by up to this share at random, so that two followers rarely take a snapshot together. */
 const STEP_SHARE = 1 / 20;
 
+type Origin = Pick<SegmentDescription, 'etcdCluster' | 'timeline'>;
+
 interface ReplaySize {
   readonly bytes: number;
   readonly limit: number;
@@ -48,10 +50,10 @@ export class ExtraBaseSnapshots {
   }
 
   /** Counts a stored segment. A snapshot runs in the background, so that it never delays the next segment. */
-  recordSegment({ etcdCluster, after, to }: SegmentDescription, rowBytes: number): void {
+  recordSegment({ etcdCluster, timeline, after, to }: SegmentDescription, rowBytes: number): void {
     this.#storedBytes += measureReplay([{ after, to, rowBytes }]);
     if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#notBefore) return;
-    this.#running ??= this.#takeIfNeeded(etcdCluster)
+    this.#running ??= this.#takeIfNeeded({ etcdCluster, timeline })
       .catch(this.#fail)
       .finally(() => (this.#running = undefined));
   }
@@ -61,13 +63,13 @@ export class ExtraBaseSnapshots {
     await this.#running;
   }
 
-  async #takeIfNeeded(etcdCluster: string): Promise<void> {
+  async #takeIfNeeded(origin: Origin): Promise<void> {
     const { extraBases, inStore, limitConcurrency = (work) => work(), note, warn, signal } = this.#options;
     if (extraBases === undefined || signal.aborted) return;
     const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
     const storedBytes = this.#storedBytes;
     const measure = (): Promise<ReplaySize> =>
-      limitConcurrency(() => inStore((cluster) => this.#measureNewestReplay(cluster, etcdCluster)));
+      limitConcurrency(() => inStore((cluster) => this.#measureNewestReplay(cluster, origin)));
     const takeIfTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
       if (size.bytes <= size.limit) return size;
       note?.('taking an extra base snapshot, so that restores replay less of the change log');
@@ -96,10 +98,14 @@ export class ExtraBaseSnapshots {
     }
   }
 
-  async #measureNewestReplay(cluster: Cluster, etcdCluster: string): Promise<ReplaySize> {
+  async #measureNewestReplay(cluster: Cluster, { etcdCluster, timeline }: Origin): Promise<ReplaySize> {
     const { signal } = this.#options;
     signal.throwIfAborted();
-    const base = await findNewestSnapshot(cluster, ({ etcd }) => etcd.clusterId === etcdCluster);
+    // A backup that found no link to the change log has started another timeline, and is no base for these segments.
+    const base = await findNewestSnapshot(
+      cluster,
+      ({ etcd }) => etcd.clusterId === etcdCluster && (etcd.timeline ?? timeline) === timeline,
+    );
     if (base === undefined) return { bytes: 0, limit: this.#minLimitBytes };
     const { segments } = planReplay(base, Infinity, await readSegmentsAfter(cluster, base, signal));
     return { bytes: measureReplay(segments), limit: findReplayLimit(base, this.#minLimitBytes) };
