@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiProblem, bodyOf, type KlosetClient } from '@etcd-kloset/client';
 import { plural } from '@etcd-kloset/errors';
+import { pollUntil } from '@etcd-kloset/timing';
 
 const POLL_MS = 1000;
 const CONNECT_ATTEMPTS = 120;
@@ -80,16 +81,18 @@ async function waitForApi(client: KlosetClient): Promise<void> {
   }
 }
 
+type BackupOutcome = Outcome & { readonly snapshot?: string };
+
 async function testClusterBackup(
   client: KlosetClient,
   cluster: string,
   retryTimeoutMs: number,
-): Promise<Outcome & { readonly snapshot?: string }> {
+): Promise<BackupOutcome> {
   const { job } = await bodyOf(
     client.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } }),
   );
   let deadline: number | undefined;
-  for (;;) {
+  const readOutcome = async (): Promise<BackupOutcome | undefined> => {
     const { state, result, error } = await bodyOf(
       client.GET('/v1/jobs/{job}', { params: { path: { job: job.id } } }),
     );
@@ -105,8 +108,9 @@ async function testClusterBackup(
     const keepsFailing = state === 'delayed' && Date.now() >= (deadline ?? Infinity);
     if (state === 'failed' || state === 'cancelled' || keepsFailing)
       return { passed: false, detail: describeFailure(error) ?? state };
-    await sleep(POLL_MS);
-  }
+    return undefined;
+  };
+  return pollUntil(readOutcome, { intervalMs: POLL_MS });
 }
 
 async function testWebhookDelivery(client: KlosetClient, webhook: string): Promise<Outcome> {

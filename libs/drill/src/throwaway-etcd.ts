@@ -5,6 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdError } from '@etcd-kloset/etcd';
 import { SnapshotOperationError, surviveHangup } from '@etcd-kloset/snapshot-io';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type EtcdReader } from './etcd-reader.ts';
 import { type DrillWorkspace } from './workspace.ts';
 
@@ -132,18 +133,19 @@ function exitError(
 
 async function waitUntilServing(running: Running, options: ThrowawayOptions): Promise<EtcdReader> {
   const { program, name, signal } = options;
-  const limit = Date.now() + START_LIMIT_MS;
-  for (;;) {
-    signal?.throwIfAborted();
+  let lastError: EtcdError;
+  const fail = (): never => {
+    throw etcdFailedError(`${program} does not serve the restored data`, lastError.message);
+  };
+  const connect = async (): Promise<EtcdReader | undefined> => {
     const end = exitError(running, options);
     if (end !== undefined) throw end;
     const found = await tryConnect(running.endpoint, name, signal);
     if (!(found instanceof EtcdError)) return found;
-    if (AUTH_ERROR_CODES.has(found.code) || Date.now() > limit) {
-      throw etcdFailedError(`${program} does not serve the restored data`, found.message);
-    }
-    await Promise.race([sleep(POLL_MS), running.ended]);
-  }
+    lastError = found;
+    return AUTH_ERROR_CODES.has(found.code) ? fail() : undefined;
+  };
+  return pollUntil(connect, { intervalMs: POLL_MS, timeoutMs: START_LIMIT_MS, onTimeout: fail, signal });
 }
 
 /** Authentication errors, which further waiting cannot resolve. */

@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil } from '@etcd-kloset/timing';
 
 /** Polls until the condition holds. The test's own timeout ends the wait. */
 export async function waitUntil(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await sleep(500);
+  await pollUntil(condition, { intervalMs: 500 });
 }

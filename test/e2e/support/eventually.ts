@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil, withTimeout } from '@etcd-kloset/timing';
 
 const LOOK_EACH_MS = 300;
 
@@ -13,24 +13,16 @@ export async function eventually(
   withinMs: number,
   missing: () => Promise<string | undefined> | string | undefined,
 ): Promise<void> {
-  const limit = Date.now() + withinMs;
-  for (;;) {
-    const still = await missing();
-    if (still === undefined) return;
-    if (Date.now() > limit) throw new Error(`${what}: not within ${withinMs / 1000} s. ${still}`);
-    await sleep(LOOK_EACH_MS);
-  }
+  let description: string | undefined;
+  await pollUntil(async () => (description = await missing()) === undefined, {
+    intervalMs: LOOK_EACH_MS,
+    timeoutMs: withinMs,
+    onTimeout: () => {
+      throw new Error(`${what}: not within ${withinMs / 1000} s. ${description}`);
+    },
+  });
 }
 
 export async function withDeadline<Result>(what: string, ms: number, work: Promise<Result>): Promise<Result> {
-  const timer = new AbortController();
-  const late = sleep(ms, undefined, { signal: timer.signal }).then(() => {
-    throw new Error(`${what}: not within ${ms / 1000} s`);
-  });
-  late.catch(() => undefined);
-  try {
-    return await Promise.race([work, late]);
-  } finally {
-    timer.abort();
-  }
+  return withTimeout(work, ms, () => new Error(`${what}: not within ${ms / 1000} s`));
 }

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type BackupJob,
   claimRunning,
@@ -16,6 +15,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { isExtraBase } from '@etcd-kloset/kloset';
 import { labelsSchema } from '@etcd-kloset/platform';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
@@ -161,8 +161,9 @@ export class ClusterBackupQueue {
     const { client } = this.#redis;
     const key = keys.dispatching(this.#redis.prefix, this.#place.store, this.#place.cluster);
     const token = randomUUID();
-    while ((await orRedisError(client.set(key, token, 'PX', LOCK_MS, 'NX'))) === null)
-      await sleep(LOCK_RETRY_MS);
+    const tryLock = async (): Promise<boolean> =>
+      (await orRedisError(client.set(key, token, 'PX', LOCK_MS, 'NX'))) !== null;
+    await pollUntil(tryLock, { intervalMs: LOCK_RETRY_MS });
     try {
       return await work();
     } finally {

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   JOB_NAMES,
   type OrderKind,
@@ -16,6 +15,7 @@ import {
   planRetention,
   signOrder,
 } from '@etcd-kloset/platform';
+import { pollUntil } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -133,16 +133,17 @@ export class RetentionService {
         queue.add(JOB_NAMES.keeping, { version: 1, store, task, order, requestedBy: caller.name }, { jobId }),
       ),
     );
-    const began = performance.now();
-    while (performance.now() - began < TIMEOUT_MS) {
-      await sleep(POLL_INTERVAL_MS);
-      const job = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
-      if (job?.finishedOn === undefined) continue;
-      const failure = (await job.isFailed()) ? parseJobFailure(job) : undefined;
-      if (failure !== undefined) throw failureToError(failure);
-      return { state: 'done' };
-    }
-    return { state: 'waiting' };
+    const job = await pollUntil(
+      async () => {
+        const found = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
+        return found?.finishedOn !== undefined && found;
+      },
+      { intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS, onTimeout: () => undefined },
+    );
+    if (job === undefined) return { state: 'waiting' };
+    const failure = (await job.isFailed()) ? parseJobFailure(job) : undefined;
+    if (failure !== undefined) throw failureToError(failure);
+    return { state: 'done' };
   }
 }
 

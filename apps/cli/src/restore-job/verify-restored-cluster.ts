@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { type VerifyClusterTask } from '@etcd-kloset/kubernetes';
 import { disarmRestoredAlarms, compareMembers } from '@etcd-kloset/recover';
 import { computeClusterId, isRejectedUser, parseInitialCluster } from '@etcd-kloset/restore';
+import { pollUntil } from '@etcd-kloset/timing';
 import { CliError } from '../cli-error.ts';
 import { type JobContext, toConnection } from './job-context.ts';
 
@@ -22,32 +22,36 @@ export async function verifyRestoredCluster(task: VerifyClusterTask, context: Jo
   const { signal } = context;
   const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
   const connection = { ...(await toConnection(task.etcd, context)), ...timeouts, signal };
-  const deadline = performance.now() + task.timeoutSeconds * 1000;
-  for (;;) {
-    const { status, detail } = await checkRestoredClusterOnce(task, connection, context).catch(
-      (error: unknown): Verdict => {
-        if (!(error instanceof EtcdError) || signal.aborted) throw error;
-        if (isRejectedUser(error)) {
-          throw new CliError('restore-job.no-access', error.message, {
-            advice:
-              'Give credentials that the restored etcd accepts in into.tls and into.auth of a new RestoreRun.',
-            cause: error,
-          });
-        }
-        return {
-          status: error.code === 'etcd.different-clusters' ? 'failed' : 'pending',
-          detail: error.message,
-        };
-      },
+  let verdict!: Verdict;
+  const isDecided = async (): Promise<boolean> => {
+    verdict = await checkRestoredClusterOnce(task, connection, context).catch((error: unknown) =>
+      toVerdict(error, signal),
     );
-    if (status === 'passed') return detail;
-    if (status === 'failed' || performance.now() > deadline) {
-      throw new CliError('restore-job.not-verified', `the restored cluster cannot be verified: ${detail}`, {
-        advice: 'Check that the members can reach each other, and that nothing else changes the StatefulSet.',
-      });
-    }
-    await sleep(RETRY_DELAY_MS, undefined, { signal });
+    return verdict.status !== 'pending';
+  };
+  const timeoutMs = task.timeoutSeconds * 1000;
+  await pollUntil(isDecided, { intervalMs: RETRY_DELAY_MS, timeoutMs, onTimeout: () => false, signal });
+  if (verdict.status === 'passed') return verdict.detail;
+  throw new CliError(
+    'restore-job.not-verified',
+    `the restored cluster cannot be verified: ${verdict.detail}`,
+    {
+      advice: 'Check that the members can reach each other, and that nothing else changes the StatefulSet.',
+    },
+  );
+}
+
+/** Rethrows an error that says nothing about the restored cluster. */
+function toVerdict(error: unknown, signal: AbortSignal): Verdict {
+  if (!(error instanceof EtcdError) || signal.aborted) throw error;
+  if (isRejectedUser(error)) {
+    throw new CliError('restore-job.no-access', error.message, {
+      advice:
+        'Give credentials that the restored etcd accepts in into.tls and into.auth of a new RestoreRun.',
+      cause: error,
+    });
   }
+  return { status: error.code === 'etcd.different-clusters' ? 'failed' : 'pending', detail: error.message };
 }
 
 async function checkRestoredClusterOnce(

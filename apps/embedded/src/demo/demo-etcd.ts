@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil } from '@etcd-kloset/timing';
 import { EmbeddedError } from '../errors.ts';
 import { isPortFree } from '../redis/embedded-redis.ts';
 import { terminateWithParent } from '../redis/redis-process.ts';
@@ -74,16 +74,20 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
     );
   };
   try {
-    const limit = Date.now() + START_TIMEOUT_MS;
+    const deadline = Date.now() + START_TIMEOUT_MS;
     for (const [index, { child, failure }] of members.entries()) {
-      while (!(await isHealthy(endpoints[index]!))) {
+      const fail = (): never => {
+        throw etcdStartError(
+          `An etcd member of the demo did not start. See ${folder}/${memberName(index)}.log`,
+        );
+      };
+      const hasStarted = async (): Promise<boolean> => {
+        if (await isHealthy(endpoints[index]!)) return true;
         if (child.pid === undefined) throw etcdMissingError(await failure);
-        if (child.exitCode !== null || child.signalCode !== null || Date.now() > limit)
-          throw etcdStartError(
-            `An etcd member of the demo did not start. See ${folder}/${memberName(index)}.log`,
-          );
-        await sleep(POLL_MS);
-      }
+        if (child.exitCode !== null || child.signalCode !== null) fail();
+        return false;
+      };
+      await pollUntil(hasStarted, { intervalMs: POLL_MS, timeoutMs: deadline - Date.now(), onTimeout: fail });
     }
   } catch (error) {
     await stop();
@@ -139,12 +143,13 @@ async function isHealthy(endpoint: string): Promise<boolean> {
 
 /** The members of a killed run need a moment to exit. */
 async function waitForFreePort(port: number): Promise<void> {
-  const limit = Date.now() + PORT_TIMEOUT_MS;
-  while (!(await isPortFree(port))) {
-    if (Date.now() > limit)
+  await pollUntil(() => isPortFree(port), {
+    intervalMs: POLL_MS,
+    timeoutMs: PORT_TIMEOUT_MS,
+    onTimeout: () => {
       throw etcdStartError(`Another program is using port ${port}, which an etcd member of the demo needs`);
-    await sleep(POLL_MS);
-  }
+    },
+  });
 }
 
 function etcdMissingError(cause: Error): EmbeddedError {

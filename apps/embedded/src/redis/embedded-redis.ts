@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectRedis } from '@etcd-kloset/jobs/internal';
+import { pollUntil } from '@etcd-kloset/timing';
 import { EmbeddedError } from '../errors.ts';
 import { identifyProcess, isAlive, type ProcessIdentity } from '../state/process-identity.ts';
 import { type StateFolder } from '../state/state-folder.ts';
@@ -89,13 +90,18 @@ async function stopOrphanedRedis(state: StateFolder, note: (sentence: string) =>
   const noted = await readRedisRecord(state);
   if (noted === undefined || !isAlive(noted.process)) return;
   note(`stopping the Redis left over from an earlier run, process ${noted.process.pid}`);
-  const limit = Date.now() + END_LIMIT_MS;
-  while (isAlive(noted.process)) {
-    if (Date.now() > limit) throw orphanStillRunningError(noted.process, state);
+  const hasEnded = async (): Promise<boolean> => {
     // Repeat the command, because Redis rejects it while it loads its data.
-    await requestShutdown(noted);
-    await sleep(50);
-  }
+    if (isAlive(noted.process)) await requestShutdown(noted);
+    return !isAlive(noted.process);
+  };
+  await pollUntil(hasEnded, {
+    intervalMs: 50,
+    timeoutMs: END_LIMIT_MS,
+    onTimeout: () => {
+      throw orphanStillRunningError(noted.process, state);
+    },
+  });
 }
 
 async function requestShutdown(access: RedisAccess): Promise<void> {

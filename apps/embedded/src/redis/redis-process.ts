@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connectRedis } from '@etcd-kloset/jobs/internal';
+import { pollUntil } from '@etcd-kloset/timing';
 import { EmbeddedError } from '../errors.ts';
 
 /** The loopback port and the password of the embedded Redis. */
@@ -87,12 +87,18 @@ function formatRedisConfig({ port, password }: RedisAccess): string {
 }
 
 async function waitUntilReady(child: ChildProcess, access: RedisAccess, folder: string): Promise<void> {
-  const limit = Date.now() + START_LIMIT_MS;
-  while (!(await isRedisReady(access))) {
+  const isReady = async (): Promise<boolean> => {
+    if (await isRedisReady(access)) return true;
     if (child.exitCode !== null || child.signalCode !== null) throw await startFailedError(folder);
-    if (Date.now() > limit) throw await startFailedError(folder, new Error('it does not answer'));
-    await sleep(POLL_MS);
-  }
+    return false;
+  };
+  await pollUntil(isReady, {
+    intervalMs: POLL_MS,
+    timeoutMs: START_LIMIT_MS,
+    onTimeout: async () => {
+      throw await startFailedError(folder, new Error('it does not answer'));
+    },
+  });
 }
 
 /** Whether a Redis on this port accepts the password and has loaded its data. */

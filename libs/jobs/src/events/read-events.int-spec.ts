@@ -1,8 +1,8 @@
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { SAMPLES } from '../spec-support/sample-events.ts';
-import { pollUntil } from '../spec-support/poll-until.ts';
 import { emitEvent, type StreamedEvent } from './emit-event.ts';
 import { lastEventId, readEvents, type ReadEventsOptions } from './read-events.ts';
 import { type EventGap, type UnreadableEntry } from './stream.ts';

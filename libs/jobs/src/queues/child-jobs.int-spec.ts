@@ -1,10 +1,10 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
 import { connectRedis } from '../redis/connect-redis.ts';
 import { sampleBackupJob, samplePutJob, sampleSealJob } from '../spec-support/job-data.ts';
 import { JobSystem } from '../spec-support/job-system.ts';
-import { pollUntil } from '../spec-support/poll-until.ts';
 import {
   addChild,
   readJobFailure,

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { KlosetError } from '@etcd-kloset/errors';
 import { describeWith, freePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { Queue } from 'bullmq';
 import { connectRedis } from '../redis/connect-redis.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
 import { sampleBackupJob, samplePutJob, sampleSealJob } from '../spec-support/job-data.ts';
 import { JobSystem } from '../spec-support/job-system.ts';
-import { pollUntil } from '../spec-support/poll-until.ts';
 import { isUnfinished, parseJobFailure } from './job-state.ts';
 import { openQueue } from './open-queue.ts';
 import { drainWorker } from './open-worker.ts';

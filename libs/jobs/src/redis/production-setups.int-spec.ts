@@ -12,12 +12,12 @@ import {
   RedisServer,
   requireRedis,
 } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { makeEvent } from '../events/cloud-event.ts';
 import { emitEventsOnce } from '../events/emit-event.ts';
 import { openQueue } from '../queues/open-queue.ts';
 import { drainWorker, openWorker } from '../queues/open-worker.ts';
 import { sampleSealJob } from '../spec-support/job-data.ts';
-import { pollUntil } from '../spec-support/poll-until.ts';
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from './connect-redis.ts';
 import { toRedisError } from './redis-errors.ts';
 import { assertRedisPolicy } from './redis-policy.ts';

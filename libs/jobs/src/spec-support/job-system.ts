@@ -1,10 +1,10 @@
 import { RedisServer } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Job, type JobState, type Worker } from 'bullmq';
 import { type JobQueue, openQueue } from '../queues/open-queue.ts';
 import { type JobProcessor, openWorker, type OpenWorkerOptions } from '../queues/open-worker.ts';
 import { type QueueName } from '../queues/queue-names.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
-import { pollUntil } from './poll-until.ts';
 
 /** A Redis server with queues and workers. `stop` closes all of them. */
 export class JobSystem {

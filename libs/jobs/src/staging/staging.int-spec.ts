@@ -1,10 +1,10 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type ChunkRef } from '../backup/chunk-job.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { runScript } from '../redis/run-script.ts';
-import { pollUntil } from '../spec-support/poll-until.ts';
 import { MAX_DRAFT_BYTES, Staging, type StagingLimits } from './staging.ts';
 import { type NumberedChunk } from './watch-stored-chunks.ts';
 import { ARRIVED, RESERVE, SEALED } from './staging-scripts.ts';

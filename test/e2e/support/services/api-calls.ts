@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { bodyOf, createClient, type KlosetClient } from '@etcd-kloset/client';
 import { type BackupResult } from '@etcd-kloset/jobs';
+import { pollUntil } from '@etcd-kloset/timing';
 
 export interface ApiAddress {
   readonly apiUrl: string;
@@ -50,7 +50,7 @@ export async function backupThroughApi(
 /** Waits until the job with this id is committed. Rejects if it fails or is cancelled. */
 export async function committed(api: ApiAddress, job: string): Promise<BackupResult> {
   const client = clientOf(api);
-  for (;;) {
+  return pollUntil(async () => {
     const { state, result, error } = await bodyOf(
       client.GET('/v1/jobs/{job}', { params: { path: { job } } }),
     );
@@ -58,6 +58,6 @@ export async function committed(api: ApiAddress, job: string): Promise<BackupRes
     if (state === 'failed' || state === 'cancelled') {
       throw new Error(`job ${job} is ${state}: ${JSON.stringify(error)}`);
     }
-    await sleep(100);
-  }
+    return undefined;
+  });
 }

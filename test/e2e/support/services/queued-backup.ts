@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type BackupJob,
   backupProgressSchema,
@@ -10,6 +9,7 @@ import {
   type JobQueue,
   openQueue,
 } from '@etcd-kloset/jobs/internal';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
 import { type TestSystem } from './test-system.ts';
 
@@ -51,28 +51,34 @@ export class QueuedBackup {
 
   /** Waits for the job's result. Rejects with the job's error if it fails. */
   async result(): Promise<BackupResult> {
-    for (;;) {
-      const state = await this.#queue.getJobState(this.id);
-      if (state === 'completed') return (await this.job()).returnvalue;
-      if (state === 'failed') {
-        const { code, message } = (await readJobFailure(this.#system.redis, await this.job()))!;
-        throw new Error(`the backup ${this.id} into ${this.#store} failed: [${code}] ${message}`);
-      }
-      await sleep(LOOK_FOR_END_EACH_MS);
-    }
+    return pollUntil(
+      async () => {
+        const state = await this.#queue.getJobState(this.id);
+        if (state === 'completed') return (await this.job()).returnvalue;
+        if (state === 'failed') {
+          const { code, message } = (await readJobFailure(this.#system.redis, await this.job()))!;
+          throw new Error(`the backup ${this.id} into ${this.#store} failed: [${code}] ${message}`);
+        }
+        return undefined;
+      },
+      { intervalMs: LOOK_FOR_END_EACH_MS },
+    );
   }
 
   /** Waits until the job satisfies the predicate. Rejects if the job finishes first. */
   async waitUntil(fits: (job: Job<BackupJob>, state: string) => boolean | Promise<boolean>): Promise<void> {
-    for (;;) {
-      const job = await this.job();
-      const state = await job.getState();
-      if (await fits(job, state)) return;
-      if (state === 'completed' || state === 'failed') {
-        throw new Error(`the backup has ${state} too early: ${job.failedReason}`);
-      }
-      await sleep(LOOK_EACH_MS);
-    }
+    await pollUntil(
+      async () => {
+        const job = await this.job();
+        const state = await job.getState();
+        if (await fits(job, state)) return true;
+        if (state === 'completed' || state === 'failed') {
+          throw new Error(`the backup has ${state} too early: ${job.failedReason}`);
+        }
+        return false;
+      },
+      { intervalMs: LOOK_EACH_MS },
+    );
   }
 
   async progress(): Promise<BackupProgress | undefined> {

@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { resolveTestProgram } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 
 interface Health {
   readonly status: number;
@@ -50,12 +50,13 @@ export class ServiceProcess {
   async waitForLogLine(msg: string, code?: string): Promise<Record<string, unknown>> {
     const isMatchingLine = ({ msg: said, error }: Record<string, unknown>): boolean =>
       said === msg && (code === undefined || (error as { code?: string } | undefined)?.code === code);
-    for (;;) {
+    const findLine = async (): Promise<Record<string, unknown> | undefined> => {
       const line = this.lines().find(isMatchingLine);
-      if (line !== undefined) return line;
-      if (this.#isClosed) throw new Error(`it ended before it said: ${msg}\n${await this.#stderr}`);
-      await sleep(10);
-    }
+      if (line === undefined && this.#isClosed)
+        throw new Error(`it ended before it said: ${msg}\n${await this.#stderr}`);
+      return line;
+    };
+    return pollUntil(findLine, { intervalMs: 10 });
   }
 
   async health(of: '/readyz' | '/healthz'): Promise<Health> {
@@ -65,11 +66,10 @@ export class ServiceProcess {
   }
 
   async whenReady(status: 200 | 503): Promise<Health> {
-    for (;;) {
+    return pollUntil(async () => {
       const health = await this.health('/readyz');
-      if (health.status === status) return health;
-      await sleep(50);
-    }
+      return health.status === status && health;
+    });
   }
 
   kill(signal: NodeJS.Signals): void {
