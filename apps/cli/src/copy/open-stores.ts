@@ -1,4 +1,4 @@
-import { REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
@@ -152,8 +152,7 @@ async function isSameFolder(first: string, second: string): Promise<boolean> {
  */
 function parseBucketLocation(url: string): string | undefined {
   const { protocol, host, pathname, searchParams } = new URL(url);
-  if (!REMOTE_BACKENDS.some(({ scheme, isBucket }) => isBucket && protocol === `${scheme}:`))
-    return undefined;
+  if (!isBucketAddress(url)) return undefined;
   const endpoint = searchParams.get('endpoint');
   // An Azure account identifies the location, whichever of its endpoints is used.
   const server = searchParams.get('account') ?? (endpoint === null ? '' : new URL(endpoint).origin);

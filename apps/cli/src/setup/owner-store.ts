@@ -16,6 +16,7 @@ import {
   testLockEnforcement,
 } from '@etcd-kloset/kloset';
 import { type LockReport, type LockTerms, type Storage } from '@etcd-kloset/storage';
+import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { CliError } from '../cli-error.ts';
 import { isKeyCommandOutput } from '../store/key-command.ts';
@@ -66,8 +67,7 @@ export async function surveyStore(session: Session, address: string): Promise<St
     );
   } catch (error) {
     // A folder is created together with the store, but a bucket is not.
-    if (!isKlosetError(error) || error.code !== 'storage.missing' || /^(s3|azblob):/i.test(address))
-      throw error;
+    if (!isKlosetError(error) || error.code !== 'storage.missing' || isBucketAddress(address)) throw error;
     const newOwners = await planNewOwners(session);
     return { bundle: undefined, newOwners, clusters: [], locks: undefined, requestedLock: undefined };
   }

@@ -2,7 +2,7 @@
 import { formatNameList } from '@etcd-kloset/errors';
 import { runOnAll } from '@etcd-kloset/recover';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
-import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { detectStorageKind, REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { CliError } from '../cli-error.ts';
 import { retentionOptions } from '../commands/setup.ts';
 import { CONFIG_FILES } from '../host/host-configuration.ts';
@@ -164,7 +164,7 @@ function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
   if (detectStorageKind(address) === 'local' && options.ssh.length > 0) {
     throw new UsageError(
       'With --ssh, the store cannot be a folder, because this machine and every host must reach it.',
-      'Give an s3://, azblob:// or sftp:// address.',
+      `Give an address with one of these schemes: ${REMOTE_BACKENDS.map(({ scheme }) => `${scheme}://`).join(', ')}.`,
     );
   }
   const locks = hosts

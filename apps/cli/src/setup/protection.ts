@@ -1,7 +1,7 @@
 /* Decides what protects the backups from an intruder on a host, and what the hosts may therefore do. It has no side effects. */
 import { plural } from '@etcd-kloset/errors';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
-import { type StorageKind } from '@etcd-kloset/storage/backends';
+import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
 
 /** An administrator of the storage can lift a lock in governance mode, but not one in compliance mode. */
 const DEFAULT_LOCK: LockTerms = { mode: 'compliance', days: 30 };
@@ -56,11 +56,5 @@ export function describeExposure({ canDelete, isVersioned }: Protection, kind: S
         : isVersioned || kind === 'azblob'
           ? 'The hosts cannot delete backups, but an intruder in the storage can.'
           : 'The hosts cannot delete backups, but an intruder on a host can overwrite them, because the bucket keeps no versions.';
-  const remedy = {
-    s3: 'a bucket with Object Lock',
-    azblob: 'a container with version-level immutability',
-    sftp: 'an S3 bucket with Object Lock, or take snapshots of the file system on the server',
-    local: 'an S3 bucket with Object Lock. A folder on this host is also lost with the host',
-  }[kind];
-  return `The backups are not immutable. ${hostRisk} To protect them, use ${remedy}.`;
+  return `The backups are not immutable. ${hostRisk} To protect them, use ${STORAGE_BACKENDS[kind].immutabilityAdvice}.`;
 }

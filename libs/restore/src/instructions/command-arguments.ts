@@ -1,5 +1,5 @@
 import { shellCommand } from '@etcd-kloset/errors';
-import { type StorageKind } from '@etcd-kloset/storage/backends';
+import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
 
 /** Describes a store for commands that will run on other machines. */
 export interface StoreDescription {
@@ -49,17 +49,10 @@ export function restorePointArguments({ revision, time }: RestorePointChoice): r
   return revision === undefined ? [] : ['--revision', String(revision)];
 }
 
-const SIGN_IN = {
-  local: [],
-  s3: ['export AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…'],
-  azblob: ['export AZURE_STORAGE_KEY=…'],
-  sftp: [],
-} as const;
-
 /** The shell commands that give another machine access to a store. The user fills in each `…`. */
 export function listSignInCommands({ kind, endpoint }: StoreDescription): string[] {
   return [
-    ...SIGN_IN[kind],
+    ...STORAGE_BACKENDS[kind].signInCommands,
     ...(endpoint === undefined ? [] : [shellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),
   ];
 }

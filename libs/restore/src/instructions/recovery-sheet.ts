@@ -1,12 +1,6 @@
 import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/errors';
+import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { listSignInCommands, type StoreDescription } from './command-arguments.ts';
-
-const CREDENTIALS = {
-  local: 'none, but the folder must be readable when the cluster is down',
-  s3: 'an access key that can read the bucket',
-  azblob: 'a key of the storage account',
-  sftp: 'an SSH key that the server accepts, in your SSH agent, and the server in known_hosts',
-} as const;
 
 /**
  * Formats the page that an operator keeps outside the cluster. It has everything that a recovery needs except the secrets.
@@ -43,7 +37,7 @@ export function formatRecoverySheet(
         'owner key',
         `${hasIdentity ? 'an age identity' : 'a passphrase'}${labels.length === 0 ? '' : `: ${labels.join(' or ')}`}`,
       ],
-      ['credentials', CREDENTIALS[kind]],
+      ['credentials', STORAGE_BACKENDS[kind].credentials],
       ['hosts', '`ssh HOST` must work, as root or as a user with passwordless sudo'],
     ]),
     '',
@@ -53,7 +47,7 @@ export function formatRecoverySheet(
       ...listSignInCommands(store),
       suggestCommand('snapshots', [], access),
     ]),
-    ...(kind === 's3' || kind === 'azblob'
+    ...(STORAGE_BACKENDS[kind].isBucket
       ? [
           '   - If an intruder has deleted backups from a bucket with versions, run `check --undelete` with the same options.',
         ]
