@@ -3,7 +3,7 @@ import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { ensureClusterConfigObject } from '../cluster/cluster-config.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { COMMIT_GRACE_MS } from '../keys/late-writes-with-retired-keys.ts';
-import { recheckEpochBeforeCommit } from './epoch-checks.ts';
+import { recheckEpochBeforeCommit, requireCurrentEpoch } from './epoch-checks.ts';
 import { rotateKeys } from './key-rotation.ts';
 
 const MINUTE = 60_000;
@@ -40,4 +40,22 @@ describe('a long backup', () => {
     expect(warnings).toEqual([expect.stringContaining('while this backup was running')]);
     await expect(commit(COMMIT_GRACE_MS + MINUTE)).rejects.toMatchObject({ code: 'key.ended' });
   });
+});
+
+it('the first backup of a cluster is refused with a retired key, although its folder has no marker', async () => {
+  const test = await makeTestStore();
+  try {
+    const cluster = clusterByName(
+      test.store,
+      createCredentialRing(issueWriterCredential(test.bundle)),
+      'new',
+    );
+    const now = new Date();
+    const check = { epochs: [], isFirstSnapshot: true, begun: now, now, warn: () => undefined };
+    await requireCurrentEpoch(cluster, check);
+    await rotateKeys(test.store, test.bundle);
+    await expect(requireCurrentEpoch(cluster, check)).rejects.toMatchObject({ code: 'key.ended' });
+  } finally {
+    await test.remove();
+  }
 });

@@ -1,4 +1,4 @@
-import { StorageError } from '@etcd-kloset/storage';
+import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { epochId, epochName, KEYS_PREFIX, markerName, parseObjectName } from '../format/object-names.ts';
@@ -187,6 +187,29 @@ describe('concurrent key rotations', () => {
     }
     expect(await open('alice')).toEqual(done[0]);
     expect(await open('carol')).toEqual(done[0]);
+    expect(await listKeyFiles('epoch-2')).toHaveLength(1);
+  });
+
+  it.each([
+    ['announces first', KEYS_PREFIX],
+    ['replaces the announcement before it is read back', 'clusters/'],
+  ])('fail for one owner and keep the keys of another who %s', async (_, overtakenAtPrefix) => {
+    await add('alice', test.bundle);
+    let winner: MasterBundle | undefined;
+    const put: Storage['put'] = async (name, ...rest) => {
+      const outcome = await test.storage.put(name, ...rest);
+      if (winner === undefined && name.startsWith(overtakenAtPrefix)) {
+        // An owner who has read a forged announcement deletes whichever one is there by now.
+        await test.storage.delete(epochName(2));
+        winner = await rotateKeys(test.store, test.bundle);
+      }
+      return outcome;
+    };
+    const store = { ...test.store, storage: { ...test.storage, put } };
+    await expect(rotateKeys(store, test.bundle, { overlapMs: MINUTE })).rejects.toMatchObject({
+      code: 'store.conflict',
+    });
+    expect(await open('alice')).toEqual(winner);
     expect(await listKeyFiles('epoch-2')).toHaveLength(1);
   });
 
@@ -405,6 +428,17 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const folder = clusterById(test.store, thief, test.ring.clusterIdOf('prod'));
     await putMarker(folder, 'epoch', epochId(2), { begins: 'soon', keeperPublicKey: '' }, new Date());
     expect(await canWrite(legacyRing(issueWriterCredential(test.bundle, 'prod')))).toBe(true);
+  });
+
+  it('does not end a later epoch, even for credentials from an earlier release', async () => {
+    const rotated = await rotateKeys(test.store, test.bundle, { overlapMs: 60 * MINUTE });
+    const thief = createCredentialRing(issueMaintenanceCredential(test.bundle));
+    const folder = clusterById(test.store, thief, test.ring.clusterIdOf('prod'));
+    const fields = { begins: new Date(0).toISOString(), keeperPublicKey: '' };
+    await putMarker(folder, 'epoch', epochId(3), fields, new Date());
+    const ring = legacyRing(issueWriterCredential(rotated, 'prod'));
+    expect(await canWrite(ring, undefined, undefined, warn)).toBe(true);
+    expect(warned).toEqual([expect.stringContaining(inFolder(3))]);
   });
 
   it('does not prevent a real rotation, which ends the stolen key', async () => {

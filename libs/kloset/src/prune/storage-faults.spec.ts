@@ -4,7 +4,7 @@ import { checkStore } from '../check/check-store.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { newTimestampedId, snapshotName } from '../format/object-names.ts';
+import { chunkName, newTimestampedId, snapshotName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { putMarker } from '../markers/markers.ts';
 import { deletionTimings, type Store } from '../store/store.ts';
@@ -133,6 +133,19 @@ describe('prune on a faulty storage', () => {
     const error = new StorageError('storage.unreachable', 'no answer', { retryable: true });
     await forgetOld();
     await expect(runPrune({ delete: () => Promise.reject(error) })).rejects.toBe(error);
+  });
+
+  it('deletes no chunk while a chunk that a snapshot needs is truncated', async () => {
+    const name = chunkName(cluster.id, (await backUp(3)).sections[0]!.digest);
+    await forgetOld();
+    await runPrune();
+    advanceHours(49);
+    const bytes = await test.storage.get(name);
+    await test.storage.delete(name);
+    await test.storage.put(name, bytes.subarray(0, -1));
+    const chunks = await listChunks();
+    expect((await runPrune()).stopped?.code).toBe('prune.incomplete');
+    expect(await listChunks()).toEqual(chunks);
   });
 
   it('deletes no chunk if an unreadable record appears during the run', async () => {

@@ -65,6 +65,20 @@ describe('an etcd that serves below the revision of its snapshot', () => {
   });
 });
 
+it('a cluster that serves with all its data is rolled back only if the command names a restore point', async () => {
+  const choice = {
+    state: { data, cluster: { quorum: true, members: [] } },
+    summary,
+    point: { snapshot: { summary }, time: new Date(summary.time), verification: { status: 'verified' } },
+    silentMembers: [],
+    commands: { snapshot: 'recover 7f3a9c' },
+    ask: () => Promise.resolve('snapshot'),
+    explain: () => undefined,
+  } as unknown as SourceChoice;
+  await expect(chooseRecoverySource(choice)).rejects.toThrow('this cluster is serving');
+  expect(await chooseRecoverySource({ ...choice, requested: 'snapshot' })).toBe('snapshot');
+});
+
 it('the choice of a source warns about the alarms that a running etcd reports, and otherwise about those in its data', () => {
   const state = { alarms: [{ memberId: '0', alarm: 'NOSPACE' }], authEnabled: false };
   const readWarnings = (cluster: object | undefined): string =>
