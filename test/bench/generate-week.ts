@@ -185,7 +185,9 @@ async function readRevisions(cluster: Cluster): Promise<Map<number, RecordedRevi
         .get(rows.main(row))!
         .rows.push({ key: bytes.subarray(0, rows.keySize(row)), value: bytes.subarray(rows.keySize(row)) });
     }
-    revisions.get(head.to)?.segments.push(head);
+    // A hash from before the recording would end up in another hour.
+    const hashes = head.hashes?.filter(({ revision }) => revisions.has(revision));
+    revisions.get(head.to)?.segments.push({ ...head, hashes });
   }
   return revisions;
 }
