@@ -28,6 +28,11 @@ const count = z.int().nonnegative();
 const epoch = z.int().positive();
 const timestampedId = z.string().regex(/^\d{8}t\d{9}z-[0-9a-f]{8}$/);
 
+function isListOfCountLists(value: unknown): boolean {
+  const isCount = (each: unknown): boolean => Number.isSafeInteger(each) && (each as number) >= 0;
+  return Array.isArray(value) && value.every((list) => Array.isArray(list) && list.every(isCount));
+}
+
 const entrySchema = z.object({
   id: z.string(),
   size: count,
@@ -39,8 +44,12 @@ const entrySchema = z.object({
       arrived: count.optional(),
       offset: count,
       size: count,
-      // Verifying that these long texts are Base64 would take longer than all the rest.
-      head: headerSchema.extend({ writeTimes: z.string().optional(), rowCrcs: z.string().optional() }),
+      // The header's own rules for these long fields would take longer than all the rest.
+      head: headerSchema.extend({
+        writeTimes: z.string().optional(),
+        rowCrcs: z.string().optional(),
+        several: z.custom<number[][]>(isListOfCountLists).optional(),
+      }),
     }),
   ),
 });

@@ -14,22 +14,70 @@ export interface SegmentOutline extends Omit<StoredSegment, 'times' | 'several'>
   /** When the follower received the last revision, in milliseconds since 1970. */
   readonly receivedMs: number;
   /** For the revisions with several rows; see `checksumLaterRows`. */
-  readonly laterRowCrcs?: ReadonlyMap<number, number> | undefined;
+  readonly laterRowCrcs?: Pick<ReadonlyMap<number, number>, 'get'> | undefined;
 }
 
+/** A restore asks several times for the same headers, which its memo keeps. */
+const outlinesByHeader = new WeakMap<StoredSegment, SegmentOutline>();
+
+/** It is not enumerable, so that copying an outline does not parse the counts of its index. */
+const ACTIVITY_FROM_INDEX = {
+  get(this: SegmentOutline): SegmentOutline['activity'] {
+    return this.readActivity!();
+  },
+};
+
 export function outlineSegment(header: StoredSegment): SegmentOutline {
-  const { times: _times, several, ...outline } = header;
-  const laterRowCrcs =
-    several && new Map(several.map(([revision, ...crcs]) => [revision!, checksumLaterRows(crcs)]));
-  const result = {
-    ...outline,
+  const known = outlinesByHeader.get(header);
+  if (known !== undefined) return known;
+  // All outlines get the same fields in the same order, because V8 then processes a week of them several times faster.
+  const outline = {
+    id: header.id,
+    epoch: header.epoch,
+    digest: header.digest,
+    arrived: header.arrived,
+    rows: header.rows,
+    etcdCluster: header.etcdCluster,
+    timeline: header.timeline,
+    after: header.after,
+    to: header.to,
+    notBefore: header.notBefore,
+    clockError: header.clockError,
+    before: header.before,
+    beforeLaterRows: header.beforeLaterRows,
+    previous: header.previous,
+    connectedAt: header.connectedAt,
+    seenAt: header.seenAt,
+    upToDateAt: header.upToDateAt,
+    nextRecordBy: header.nextRecordBy,
+    compacted: header.compacted,
+    missed: header.missed,
+    lost: header.lost,
+    hashes: header.hashes,
+    leases: header.leases,
+    last: header.last,
+    lastCrc: header.lastCrc,
+    rowCrcs: header.rowCrcs,
+    crc: header.crc,
+    rowBytes: header.rowBytes,
+    readActivity: header.readActivity,
     writeTimes: readWriteTimes(header),
     receivedMs: lastReceivedMs(header),
-    laterRowCrcs,
+    laterRowCrcs: header.several && createLaterRowCrcs(header.several),
+  } satisfies Record<Exclude<keyof SegmentOutline, 'activity'>, unknown>;
+  if (header.readActivity === undefined) Object.assign(outline, { activity: header.activity });
+  else Object.defineProperty(outline, 'activity', ACTIVITY_FROM_INDEX);
+  outlinesByHeader.set(header, outline);
+  return outline;
+}
+
+/** Few of these checksums are ever compared, so they are computed on demand. */
+function createLaterRowCrcs(several: readonly (readonly number[])[]): SegmentOutline['laterRowCrcs'] {
+  let crcs: Map<number, number> | undefined;
+  return {
+    get: (revision) =>
+      (crcs ??= new Map(several.map(([main, ...rows]) => [main!, checksumLaterRows(rows)]))).get(revision),
   };
-  const { readActivity } = header;
-  // The property is not enumerable, so that copying an outline does not parse the counts of its index.
-  return readActivity ? Object.defineProperty(result, 'activity', { get: readActivity }) : result;
 }
 
 /**
