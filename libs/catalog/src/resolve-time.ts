@@ -66,7 +66,7 @@ export async function resolveTime(
   if (isLatest && last !== undefined)
     await requireUnambiguousName({ cluster, summary: last.timeline.snapshots.at(-1)! });
   if (last?.base !== undefined && last.state.isContinued)
-    return toRestorePoint(last.base, last.state, describeUncertainty(last.state, time));
+    return toRestorePoint(last.base, last.state, describeUncertainty(history, last, time));
 
   const holders = isLatest
     ? all.filter(
@@ -134,14 +134,20 @@ export function findLastKnownState(
 }
 
 function describeUncertainty(
-  { revision, uncertainUpTo, seenAtMs }: StateAtTime,
+  { timelines }: StoredHistory,
+  { timeline, state: { revision, uncertainUpTo, seenAtMs } }: LastKnownState,
   time: Date,
 ): string | undefined {
-  if (uncertainUpTo !== undefined)
+  if (uncertainUpTo !== undefined) {
+    // A paused follower receives the last writes of a timeline long after its end.
+    const next = timelines.slice(timelines.indexOf(timeline) + 1).find((each) => !isImport(each));
+    const isAtEnd = next !== undefined && observedAtMs(findNewestPiece(timeline)) < +time;
     return (
-      `the write times around ${time.toISOString()} are uncertain: the cluster was between revisions ${revision} and ${uncertainUpTo} then. ` +
+      `the write times around ${time.toISOString()} are uncertain: the cluster was between revisions ${revision} and ${uncertainUpTo} then` +
+      (isAtEnd ? `, or already on timeline ${next.number}. ` : '. ') +
       `Revision ${revision} is used, because it includes no later write`
     );
+  }
   if (+time - seenAtMs <= CLOCK_MARGIN_MS) return undefined;
   return `no follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
 }

@@ -95,7 +95,10 @@ export async function selectRestorePoint(
     request.allowIncomplete === true ? 'restore what is left' : 'restore',
   );
   if (resolved === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
-  const deleted = isLatest ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal) : 0;
+  const isNewest = time === 'now' || !isPointInTime;
+  const deleted = isLatest
+    ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal, isNewest)
+    : 0;
   if (deleted > 0) warnings.push(describeDeletedBackups(deleted));
   const { revision } = resolved ?? request;
   if (resolved === undefined && revision !== undefined) {

@@ -3,8 +3,9 @@ import { jest } from '@jest/globals';
 import { checkStore } from '../check/check-store.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
+import { countDeletedNewerBackups } from '../damage/deleted-backups.ts';
 import { isIndexId, isRecentId } from '../format/change-log-names.ts';
-import { changeLogObjectName, isJoinedId } from '../format/object-names.ts';
+import { changeLogObjectName, isJoinedId, newTimestampedId } from '../format/object-names.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
@@ -125,6 +126,18 @@ describe('roll-ups', () => {
       outlines.slice(0, -1).map(({ id }) => id),
     );
     expect(storage.requests.filter((each) => each.startsWith('delete'))).toEqual([]);
+  });
+
+  it('decide which recent segments count as deleted backups when delete markers hide them', async () => {
+    await new Follower().put(8);
+    const recent = (await listIds(isRecentId)).map((id) => changeLogObjectName(cluster.id, id));
+    const hidden = [recent[0]!, recent.at(-1)!].map((name) => ({ name, size: 1, modified: clock.now }));
+    for (const { name } of hidden) await storage.delete(name);
+    const removed = (prefix: string) => Promise.resolve(hidden.filter(({ name }) => name.startsWith(prefix)));
+    const versioned = { ...storage, versions: { removed } } as unknown as CountingStorage;
+    const reader = { ...cluster, store: { ...cluster.store, storage: versioned } };
+    const snapshot = newTimestampedId(new Date(BEGIN_MS - 1));
+    expect(await countDeletedNewerBackups(reader, snapshot, undefined, true)).toBe(1);
   });
 
   it('keep the times, hashes, leases, compaction and activity of their segments', async () => {

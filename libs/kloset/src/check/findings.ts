@@ -1,5 +1,6 @@
 import { isStorageError, type Storage, type StorageError, type StorageErrorCode } from '@etcd-kloset/storage';
 import { KlosetStoreError, type StoreErrorCode } from '../errors.ts';
+import { FOLLOWED_PREFIX } from '../format/object-names.ts';
 import {
   type CheckOptions,
   type CheckProblem,
@@ -197,11 +198,13 @@ export async function tryOlderVersions<T>(
   }
   const done =
     options.putBack === true ? await restoreDeletedObject(storage, name, bytes!, report) : undefined;
+  // Restores find the change log by listing it, and a listing omits deleted objects.
+  const use = name.startsWith(FOLLOWED_PREFIX) ? 'but restores do not find it' : 'and restores use it';
   return {
     result: intact.result,
     found: {
       problem: 'deleted',
-      message: `${name} was deleted; its older ${version}, and restores use it. ${
+      message: `${name} was deleted; its older ${version}, ${use}. ${
         done ?? 'To fix this, run check with --undelete, or remove the delete marker.'
       }`,
     },

@@ -1,24 +1,50 @@
 import { isStorageError } from '@etcd-kloset/storage';
+import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { changeLogObjectName, snapshotName } from '../format/object-names.ts';
+import { isRecentId, RECENT_FOLDER, SERIES_MS } from '../format/change-log-names.ts';
+import {
+  changeLogObjectName,
+  newTimestampedId,
+  parseObjectName,
+  snapshotName,
+  timeOfId,
+  timestampPrefix,
+} from '../format/object-names.ts';
 
 /**
  * Counts the records and change-log objects that are newer than a snapshot, and that a delete marker hides from every listing. Our own
  * deletions leave no such marker. The result is 0 if the storage cannot list older versions.
+ *
+ * @param includesRecent also counts the recent segments after the last roll-up, which takes several more requests
  */
 export async function countDeletedNewerBackups(
-  { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
+  cluster: Pick<Cluster, 'store' | 'id'>,
   snapshot: string,
   signal: AbortSignal | undefined,
+  includesRecent = false,
 ): Promise<number> {
-  const countAfter = async (toName: (cluster: string, id: string) => string): Promise<number> => {
-    const after = toName(cluster, snapshot);
-    const deleted = await store.storage.versions?.removed?.(toName(cluster, ''), { after, signal });
-    return deleted?.filter(({ name }) => name > after).length ?? 0;
+  const { versions } = cluster.store.storage;
+  if (versions?.removed === undefined) return 0;
+  const listDeleted = async (prefix: string, after: string): Promise<string[]> =>
+    (await versions.removed!(prefix, { after, signal })).flatMap(({ name }) => (name > after ? name : []));
+  const countAfter = async (toName: (cluster: string, id: string) => string): Promise<number> =>
+    (await listDeleted(toName(cluster.id, ''), toName(cluster.id, snapshot))).length;
+  const countRecent = async (): Promise<number> => {
+    const listed = await listSegmentObjects(cluster, { sinceMs: +timeOfId(snapshot), signal });
+    const endMs = +timeOfId(listed.findLast(({ id }) => !isRecentId(id))?.id ?? snapshot);
+    const prefix = changeLogObjectName(cluster.id, RECENT_FOLDER);
+    const firstSeries = timestampPrefix(newTimestampedId(new Date(endMs - SERIES_MS)));
+    const deleted = await listDeleted(prefix, prefix + firstSeries);
+    return deleted.map(parseObjectName).filter(({ kind, id }) => kind === 'followed' && +timeOfId(id) > endMs)
+      .length;
   };
   try {
-    const [records, segments] = await Promise.all([snapshotName, changeLogObjectName].map(countAfter));
-    return records! + segments!;
+    const counts = await Promise.all([
+      countAfter(snapshotName),
+      countAfter(changeLogObjectName),
+      includesRecent ? countRecent() : 0,
+    ]);
+    return counts.reduce((sum, count) => sum + count);
   } catch (error) {
     // A restore does not depend on this listing.
     if (isStorageError(error) && !error.retryable) return 0;
