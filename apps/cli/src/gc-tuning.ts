@@ -15,3 +15,9 @@ export function allowYoungGenerationGrowth(): void {
 export function limitYoungGeneration(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
 }
+
+/** V8's slowest compiler takes a tenth of the CPU time of a short backup. With this, it compiles only the code of long ones. */
+export function delayOptimizingCompiler(): void {
+  setFlagsFromString('--invocation-count-for-turbofan=100000');
+  setFlagsFromString('--invocation-count-for-osr=20000');
+}

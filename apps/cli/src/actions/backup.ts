@@ -5,6 +5,7 @@ import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import { type backupOptions } from '../commands/backup.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
+import { delayOptimizingCompiler } from '../gc-tuning.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
 import { withOpeningStore } from '../store/with-store.ts';
@@ -28,6 +29,7 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
       'An incremental snapshot is stored only if all members verify it.',
     );
   }
+  delayOptimizingCompiler();
   const clock = createStageTimer();
   const connection = await etcdConnection(invocation);
   const gaps: ChangeLogGap[] = [];

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { unlessAborted } from '@etcd-kloset/timing';
 import {
   rankSnapshotSources,
@@ -136,6 +138,7 @@ async function spoolFromMember(
       folder: options.folder,
       maxBytes: options.maxBytes,
       expected: status?.dbSize,
+      usesHashThread: isHashThreadFaster(),
       onRevision: (revision) => {
         options.onRevision(member, revision, ranked, begun);
       },
@@ -167,6 +170,15 @@ async function spoolFromMember(
     await threads.close();
     await intake?.abort();
     throw error;
+  }
+}
+
+/** On two processors, another thread costs more than it saves, unless they lack SHA instructions and hashing takes as long as scanning. */
+function isHashThreadFaster(): boolean {
+  try {
+    return availableParallelism() > 2 || !/ sha(_ni|2) /.test(readFileSync('/proc/cpuinfo', 'latin1'));
+  } catch {
+    return true;
   }
 }
 

@@ -23,6 +23,8 @@ export interface IntakeOptions {
   readonly maxBytes?: number | undefined;
   /** The expected size, so that a stream that cannot fit is rejected early. */
   readonly expected?: number | undefined;
+  /** Whether a large stream is hashed in a second thread. Default: true. */
+  readonly usesHashThread?: boolean | undefined;
   /** Called as soon as the file's revision is known, before its rows have been walked. */
   readonly onRevision?: ((revision: number) => void) | undefined;
 }
@@ -67,7 +69,7 @@ export class StreamIntake {
   #wake: (() => void) | undefined;
 
   private constructor(
-    { threads, idKey, onRevision, maxBytes = Infinity, expected = 0 }: IntakeOptions,
+    { threads, idKey, onRevision, maxBytes = Infinity, expected = 0, usesHashThread = true }: IntakeOptions,
     folder: string,
     spool: SpoolFile,
   ) {
@@ -76,9 +78,7 @@ export class StreamIntake {
     this.#expected = expected;
     this.#spool = spool;
     const scan = { idKey, spool: spool.descriptor, spillFolder: folder };
-    // On a CPU without SHA instructions, hashing takes as long as scanning, so a large stream gets a second
-    // thread.
-    const isLarge = expected >= MIN_BYTES_FOR_HASH_THREAD && threads.most > 1;
+    const isLarge = expected >= MIN_BYTES_FOR_HASH_THREAD && threads.most > 1 && usesHashThread;
     const started = [this.#start(threads, { slabs: this.#slabs, digest: !isLarge, scan }, onRevision)];
     if (isLarge) started.push(this.#start(threads, { slabs: this.#slabs, digest: true, scan: undefined }));
     this.#threads = started.map(({ tell }) => tell);
@@ -132,12 +132,10 @@ export class StreamIntake {
     if (this.#failure !== undefined) return rejectAsync(this.#failure);
     const room = SLAB_BYTES - this.#filled;
     if (bytes.length < room) {
-      this.#bytes.set(bytes, this.#current * SLAB_BYTES + this.#filled);
-      this.#filled += bytes.length;
+      this.#appendToSlab(bytes);
       return undefined;
     }
-    this.#bytes.set(bytes.subarray(0, room), this.#current * SLAB_BYTES + this.#filled);
-    this.#filled = SLAB_BYTES;
+    this.#appendToSlab(bytes.subarray(0, room));
     this.#dispatchSlab();
     const rest = bytes.subarray(room);
     const next = this.#free.pop();
@@ -170,6 +168,13 @@ export class StreamIntake {
     while (this.#writing > 0) await this.#waitForChange();
     // A thread may still read them, but its result is discarded.
     this.#returnSlabs();
+  }
+
+  /** `set` copies unaligned data into shared memory byte by byte, whereas `fill` uses memcpy. */
+  #appendToSlab(bytes: Uint8Array): void {
+    const start = this.#current * SLAB_BYTES + this.#filled;
+    if (bytes.length > 0) this.#bytes.fill(bytes, start, start + bytes.length);
+    this.#filled += bytes.length;
   }
 
   #returnSlabs(): void {
