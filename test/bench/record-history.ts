@@ -37,7 +37,7 @@ export async function recordHistory(
   const [recorded, baseline] = await Promise.all([makeTestStore(), makeTestStore()]);
   const etcd = await startAtFirstRevision(path.join(recorded.folder, 'empty.db'));
   const [{ client }, endpoints] = [etcd, [etcd.member.address]];
-  const minuteMs = Math.max(200, megabytes);
+  const minuteMs = Math.min(1500, Math.max(200, megabytes));
   const backUp = ({ store, owner: ring }: TestStore) =>
     backupCluster({ store, ring, cluster: CLUSTER, connection: { endpoints }, isFollowed: true });
   try {
