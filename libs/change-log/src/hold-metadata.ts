@@ -20,7 +20,9 @@ export function withHeldMetadata({ cluster, map }: OpenedSnapshot): Cluster {
     get: async (name, maxBytes) =>
       objects.has(name) ? Buffer.from(objects.get(name)!) : diskCache?.get(name, maxBytes),
     async put(name, parts) {
-      if (names.delete(name)) {
+      // The reader may already have transferred the bytes to another thread.
+      const isReadable = [parts].flat().every(({ buffer }) => !(buffer as ArrayBuffer).detached);
+      if (isReadable && names.delete(name)) {
         const bytes = Buffer.concat([parts].flat());
         if ((bytesLeft -= bytes.length) >= 0) objects.set(name, bytes);
       }
