@@ -170,7 +170,12 @@ export {
   putSegment,
   putRetraction,
 } from './change-log/segment.ts';
-export { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './change-log/list-change-log.ts';
+export {
+  type ListedSegment,
+  listHeaderIndexes,
+  listSegmentObjects,
+  listSegmentsBehindRollUps,
+} from './change-log/list-change-log.ts';
 export { selectCurrentIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';
@@ -178,7 +183,7 @@ export { chooseConfirmedPoint, LEASE_LOOKBACK_MS } from './readers/confirm-resto
 export { withReadMemo, withRestoreMemo } from './readers/reader-handles.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersOfObject } from './change-log/object-headers.ts';
-export { readSegmentHeaders } from './change-log/segment-headers.ts';
+export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
 export {
   listClustersWithChangeLog,
   listSegments,

@@ -14,6 +14,7 @@ import {
   KlosetStoreError,
   type ListedSegment,
   listSegmentObjects,
+  listSegmentsBehindRollUps,
   changeLogNeededSince,
   putObject,
   readEncryptedSegment,
@@ -38,6 +39,16 @@ export interface ChangeLogCopyOptions {
   readonly warn?: ((sentence: string) => void) | undefined;
 }
 
+/** How much was copied, or would be in a dry run. */
+export interface ChangeLogCopy {
+  readonly objects: number;
+  readonly bytes: number;
+  /** How many objects were left out because of a key rotation. */
+  readonly ignored?: number;
+  /** Set if a corrupt object or an error kept a part of the change log from being copied. A warning has named the cause. */
+  readonly isIncomplete?: true;
+}
+
 /** A cluster's id in the store, and the ids of its snapshots that the target has. */
 interface CopiedCluster {
   readonly cluster: string;
@@ -55,7 +66,6 @@ const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSe
  * starts at the oldest snapshot in the target, so call it after the snapshots are copied. A problem with an
  * object causes a warning and does not affect the snapshots.
  *
- * @returns how much was copied, or would be in a dry run. `ignored` counts the objects that were left out because of a key rotation.
  * @throws StorageError if a whole storage fails; the signal's reason
  */
 export async function copyChangeLog(
@@ -63,9 +73,11 @@ export async function copyChangeLog(
   to: Store,
   { cluster, snapshots }: CopiedCluster,
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
-): Promise<{ readonly objects: number; readonly bytes: number; readonly ignored?: number }> {
-  const done = { objects: 0, bytes: 0 };
+): Promise<ChangeLogCopy> {
+  const done: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
   const ignored: ListedSegment[] = [];
+  const corrupt: ListedSegment[] = [];
+  let wanted: readonly ListedSegment[] = [];
   let epochs: Awaited<ReturnType<typeof readEpochStarts>> = [];
   // Bypass the cache, because this process will not read the copied objects again.
   const source = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
@@ -82,8 +94,10 @@ export async function copyChangeLog(
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       // A missing object was pruned in the meantime, which needs no warning.
-      if (error.code !== 'object.missing') warn?.(`part of the change log was not copied: ${error.message}`);
-      return;
+      if (error.code === 'object.missing') return;
+      warn?.(`part of the change log was not copied: ${error.message}`);
+      done.isIncomplete = true;
+      return void corrupt.push(object);
     }
     carried.push(object);
     done.objects++;
@@ -93,7 +107,7 @@ export async function copyChangeLog(
   try {
     const since = await findChangeLogCopyStart(from.storage, snapshots);
     if (since === undefined) return done;
-    const wanted = (await listSegmentObjects(source)).filter(
+    wanted = (await listSegmentObjects(source)).filter(
       ({ id, modified }) => +modified > since.modified && +timeOfId(id) >= since.id,
     );
     if (wanted.length === 0) return done;
@@ -113,6 +127,12 @@ export async function copyChangeLog(
     ]);
     await forEachConcurrently(
       single.filter(({ id }) => !known.has(segmentIdOf(id))),
+      LIMITS,
+      copyObject,
+    );
+    const substitutes = await listSegmentsBehindRollUps(source, corrupt, signal);
+    await forEachConcurrently(
+      substitutes.filter(({ id }) => !names.has(id)),
       LIMITS,
       copyObject,
     );
@@ -140,6 +160,8 @@ export async function copyChangeLog(
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
+    // Credentials that were issued before continuous backup existed may not list the change log, and there may be none.
+    if (wanted.length > 0) done.isIncomplete = true;
   }
   return done;
 }

@@ -10,6 +10,8 @@ import {
   readSegmentHeaders,
   indexAllPeriods,
   listSegments,
+  listSegmentsBehindRollUps,
+  readHeadersByObject,
   openChunk,
   putSegment,
   readSegmentRows,
@@ -17,7 +19,7 @@ import {
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
-import { type ChangeLogCopyOptions, findChangeLogCopyStart } from './copy-change-log.ts';
+import { type ChangeLogCopy, type ChangeLogCopyOptions, findChangeLogCopyStart } from './copy-change-log.ts';
 
 const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: StoredSegment) => rows.size };
 
@@ -29,7 +31,6 @@ const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: StoredSe
  * @param from the cluster in the source, with the owner key
  * @param to the same cluster in the target, with a writer or owner key
  * @param snapshots the snapshot ids in the target
- * @returns how much was copied, or would be in a dry run
  * @throws StorageError if a whole storage fails; the signal's reason
  */
 export async function reencryptChangeLog(
@@ -37,45 +38,56 @@ export async function reencryptChangeLog(
   to: Cluster,
   snapshots: readonly string[],
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
-): Promise<{ readonly objects: number; readonly bytes: number }> {
-  const done = { objects: 0, bytes: 0 };
+): Promise<ChangeLogCopy> {
+  const done: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
   const since = await findChangeLogCopyStart(from.store.storage, snapshots);
   if (since === undefined) return done;
   const [source, target] = [abortableCluster(from, signal), abortableCluster(to, signal)];
+  const reportCorruption = (id: string): void => {
+    warn?.(`part of the change log was not copied: ${id} is corrupt`);
+    done.isIncomplete = true;
+  };
   try {
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
+    const withCorruptRows: StoredSegment[] = [];
+    const copySegment = async (head: StoredSegment): Promise<void> => {
+      if (+head.arrived <= since.modified || targetIds.has(head.id)) return;
+      targetIds.add(head.id);
+      const chunk = await ignoreObjectError(readSegmentRows(source, head, signal), signal);
+      if (chunk === undefined) {
+        withCorruptRows.push(head);
+        return reportCorruption(head.id);
+      }
+      if (!dryRun)
+        await putSegment(
+          target,
+          head,
+          decryptSegmentRows(source, head, chunk),
+          timeOfId(head.id),
+          isJoinedId(head.rows.object) ? head.id : head.rows.object,
+        );
+      done.objects++;
+      done.bytes += chunk.length;
+      if (!dryRun) onCopied?.(chunk.length);
+    };
     await forEachConcurrently(
       readSegmentHeaders(source, new Date(since.id), signal, ({ id, reason }) =>
-        warn?.(
-          `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
-        ),
+        reason === 'corrupt'
+          ? reportCorruption(id)
+          : warn?.(`part of the change log was not copied: ${id} was written with a revoked key`),
       ),
       LIMITS,
-      async (head) => {
-        if (+head.arrived <= since.modified || targetIds.has(head.id)) return;
-        const chunk = await ignoreObjectError(readSegmentRows(source, head, signal), signal);
-        if (chunk === undefined) {
-          warn?.(`part of the change log was not copied: ${head.id} is corrupt`);
-          return;
-        }
-        if (!dryRun)
-          await putSegment(
-            target,
-            head,
-            decryptSegmentRows(source, head, chunk),
-            timeOfId(head.id),
-            isJoinedId(head.rows.object) ? head.id : head.rows.object,
-          );
-        done.objects++;
-        done.bytes += chunk.length;
-        if (!dryRun) onCopied?.(chunk.length);
-      },
+      copySegment,
     );
+    const substitutes = await listSegmentsBehindRollUps(source, withCorruptRows, signal);
+    for (const { headers } of await readHeadersByObject(source, substitutes, [], signal))
+      await forEachConcurrently(headers, LIMITS, copySegment);
     if (!dryRun && done.objects > 0)
       await indexAllPeriods(target, +(await target.store.storage.now()), signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
+    done.isIncomplete = true;
   }
   return done;
 }

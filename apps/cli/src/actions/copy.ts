@@ -59,7 +59,7 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
     report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
   }
   report.answer(outcomeDocument(outcome, { from, to, dryRun }), () => formatCopyResult(outcome, to));
-  return failed.length + (outcome.followedIgnored ?? 0) === 0 ? 0 : 1;
+  return failed.length + (outcome.followedIgnored ?? 0) === 0 && !outcome.changeLogIncomplete ? 0 : 1;
 };
 
 function buildThawRequest(
@@ -120,7 +120,8 @@ async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string
   return new Map((await listClusters(store, ring)).map(({ cluster, name }) => [cluster.id, name]));
 }
 
-function formatCopyResult({ snapshots, followed, objects, bytes, keys }: CopyOutcome, to: string): string {
+function formatCopyResult(outcome: CopyOutcome, to: string): string {
+  const { snapshots, followed, changeLogIncomplete, objects, bytes, keys } = outcome;
   const filterByState = (requiredState: SnapshotOutcome['state']) =>
     snapshots.filter(({ state }) => state === requiredState);
   const amount =
@@ -143,6 +144,9 @@ function formatCopyResult({ snapshots, followed, objects, bytes, keys }: CopyOut
     ...(presentCount > 0 ? [`${plural(presentCount, 'snapshot')} already in the destination`] : []),
     ...(snapshots.length === 0 ? ['no snapshot matches: nothing was copied'] : []),
     ...(failed > 0 ? [`${plural(failed, 'snapshot')} could NOT be copied: see above`] : []),
+    ...(changeLogIncomplete
+      ? ['part of the change log could NOT be copied: see above, and run `etcd-kloset check` on the source']
+      : []),
   ].join('\n');
 }
 

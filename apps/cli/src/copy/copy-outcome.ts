@@ -18,6 +18,8 @@ export interface CopyOutcome {
   readonly followed: number;
   /** How many change-log objects were left out, because the destination would ignore their rotated key. */
   readonly followedIgnored?: number | undefined;
+  /** Whether a corrupt object or an error kept a part of the change log from being copied. */
+  readonly changeLogIncomplete: boolean;
   /** How many objects were copied, or would be. Undefined when re-encrypting. */
   readonly objects: number | undefined;
   readonly bytes: number | undefined;
@@ -28,7 +30,16 @@ export interface CopyOutcome {
 export const NO_KEY_FILES: CopyOutcome['keyFiles'] = { carried: [], onlyThere: [] };
 
 export function outcomeDocument(
-  { keys, snapshots, followed, followedIgnored = 0, objects, bytes, keyFiles }: CopyOutcome,
+  {
+    keys,
+    snapshots,
+    followed,
+    followedIgnored = 0,
+    changeLogIncomplete,
+    objects,
+    bytes,
+    keyFiles,
+  }: CopyOutcome,
   where: { readonly from: string; readonly to: string; readonly dryRun: boolean },
 ) {
   return {
@@ -43,6 +54,7 @@ export function outcomeDocument(
     })),
     followed,
     followedIgnored,
+    changeLogIncomplete,
     objects: objects ?? null,
     bytes: bytes ?? null,
     keyFiles,

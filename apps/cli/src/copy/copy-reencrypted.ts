@@ -40,6 +40,7 @@ export async function copyWithReencryption(
   }
   const clustersWithChangeLog = await listClustersWithChangeLog(from);
   let changeLogCount = 0;
+  let changeLogIncomplete = false;
   for (const { cluster, snapshots } of chosen) {
     const source = clusterById(from, rings.from, cluster);
     const { markers } = await listClusterObjects(source, signal);
@@ -77,13 +78,15 @@ export async function copyWithReencryption(
     const target = clusterByName(to, rings.to, name);
     const { snapshots: targetIds } = await listClusterObjects(target, signal);
     const ids = [...targetIds, ...succeeded.map(({ snapshot }) => snapshot)];
-    changeLogCount += (await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn }))
-      .objects;
+    const copied = await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn });
+    changeLogCount += copied.objects;
+    changeLogIncomplete ||= copied.isIncomplete === true;
   }
   return {
     keys: 'different',
     snapshots: outcomes,
     followed: changeLogCount,
+    changeLogIncomplete,
     objects: undefined,
     bytes: undefined,
     keyFiles: NO_KEY_FILES,

@@ -61,7 +61,7 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     bytes += size;
     report.progress({ stage: 'copy', objects, bytes, expected: Math.max(expected, bytes) });
   };
-  const changeLogTotals = { objects: 0, bytes: 0, ignored: 0 };
+  const changeLogTotals = { objects: 0, bytes: 0, ignored: 0, isIncomplete: false };
   const copyChangeLogFor = async (plan: CopyPlan): Promise<void> => {
     const { cluster, listing, missing } = plan;
     const selection = { cluster, snapshots: [...listing.snapshots, ...missing] };
@@ -74,6 +74,7 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     changeLogTotals.objects += copiedChangeLog.objects;
     changeLogTotals.bytes += copiedChangeLog.bytes;
     changeLogTotals.ignored += copiedChangeLog.ignored ?? 0;
+    changeLogTotals.isIncomplete ||= copiedChangeLog.isIncomplete === true;
   };
   for (const plan of plans) {
     const record = createOutcomeRecorder(work, plan.cluster, outcomes);
@@ -102,6 +103,7 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     snapshots: outcomes,
     followed: changeLogTotals.objects,
     followedIgnored: changeLogTotals.ignored,
+    changeLogIncomplete: changeLogTotals.isIncomplete,
     ...(dryRun ? plannedTotals : { objects, bytes }),
     keyFiles,
   };

@@ -189,14 +189,34 @@ async function listUncoveredSegments(
   return (await mapConcurrently(all, SERIES_AT_ONCE, listOneSeries)).flat();
 }
 
-/** Lists the recent segments that a roll-up has replaced, if a prune has not deleted them yet. */
+/** Finds the object of a recent segment by the segment's id. */
+export async function findRecentSegment(
+  cluster: Place,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<ListedSegment | undefined> {
+  for (const series of await listSeries(cluster, signal)) {
+    if (!fitsSeries(series, timeOfId(id))) continue;
+    const listed = await listFolder(cluster, seriesPrefix(series), { signal });
+    const found = listed.find((each) => segmentIdOf(each.id) === id);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/**
+ * Lists the recent segments that these roll-ups have replaced, if a prune has not deleted them yet. Other segments have none.
+ *
+ * @param listedSeries saves a request
+ */
 export async function listSegmentsBehindRollUps(
   cluster: Place,
-  allSeries: readonly string[],
   rollUps: readonly { readonly id: string }[],
   signal: AbortSignal | undefined,
+  listedSeries?: readonly string[],
 ): Promise<ListedSegment[]> {
   if (rollUps.length === 0) return [];
+  const allSeries = listedSeries ?? (await listSeries(cluster, signal));
   const findRollUp = createRollUpLookup(rollUps);
   const mayHaveOne = (series: string): boolean => rollUps.some(({ id }) => fitsSeries(series, timeOfId(id)));
   const listed = await mapConcurrently(allSeries.filter(mayHaveOne), SERIES_AT_ONCE, (series) =>

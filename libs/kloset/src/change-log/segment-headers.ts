@@ -157,9 +157,9 @@ async function readHeadersOfHour(
         );
   const behind = await listSegmentsBehindRollUps(
     cluster,
-    source.series,
     [...skipped.filter(isUnknown), ...withCorruptRows],
     signal,
+    source.series,
   );
   return { found: [...joined, ...single, ...(await readAll(behind.filter(isUnknown)))], skipped };
 }

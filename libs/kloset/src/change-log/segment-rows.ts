@@ -14,7 +14,7 @@ import {
 } from './segment.ts';
 import { readHeadersOfObject } from './object-headers.ts';
 import { verifyAndListJoinedSegments } from './joined-segments.ts';
-import { listObjectsOfHour } from './list-change-log.ts';
+import { findRecentSegment, listObjectsOfHour } from './list-change-log.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { holdObject } from '../store/read-memo.ts';
 
@@ -135,7 +135,7 @@ async function readChunkAtKnownOffset(
 }
 
 /**
- * Reads a segment from its own object, or from the merged object that contains it.
+ * Reads a segment from its own object, which may be among the recent ones, or from the merged object that contains it.
  *
  * @throws `object.missing`, and what `openSegment` throws
  */
@@ -147,8 +147,10 @@ export async function readSegment(cluster: Cluster, id: string, signal?: AbortSi
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     const joined = await ignoreObjectError(readSegmentFromJoinedObject(cluster, id, signal), signal);
-    if (joined === undefined) throw error;
-    return joined;
+    if (joined !== undefined) return joined;
+    const recent = await ignoreObjectError(findRecentSegment(cluster, id, signal), signal);
+    if (recent === undefined) throw error;
+    return readSegment(cluster, recent.id, signal);
   }
 }
 
