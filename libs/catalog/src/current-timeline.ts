@@ -71,18 +71,6 @@ export function findSegmentsWithoutBase(
   );
 }
 
-/** Returns those that may have newer writes than a timeline. An imported file may be much older than its time, so its revision counts too. */
-export function findNewerSegmentsWithoutBase(
-  history: StoredHistory,
-  timeline: Timeline,
-): StoredHistory['segments'] {
-  const newest = findNewestPiece(timeline);
-  return findSegmentsWithoutBase(history, 0).filter(
-    (each) =>
-      observedAtMs(each) > observedAtMs(newest) || (isImport(timeline) && each.to > lastRevisionOf(newest)),
-  );
-}
-
 /**
  * Returns the segments whose base snapshot is gone, and that may hold newer writes than the timeline. An imported file may be dated by
  * its import, although its data is older. For an import, a segment with a higher revision therefore also counts as newer.

@@ -9,6 +9,7 @@ import {
   ensureClusterConfigObject,
   newTimestampedId,
   putDamageNote,
+  putSegment,
   snapshotName,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -67,6 +68,24 @@ describe('`latest`', () => {
       advice: expect.stringContaining(id) as string,
     });
   });
+});
+
+describe('an imported file that is the only snapshot left', () => {
+  it.each([
+    ['the newest write', { time: 'now' }],
+    ['a revision', { revision: 120 }],
+  ] as const)(
+    'serves %s with a warning about newer segments that have lost their snapshot',
+    async (_name, point) => {
+      const { id } = await putSnapshot(1, { source: 'file', etcd: { members: [], alarms: [] } });
+      const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
+      const header = { etcdCluster: 'cdf818194e3a8c32', timeline: 1, after: 200, to: 210, times: [] };
+      await putSegment(cluster, header, noRows, new Date(Date.now() - 2 * 3_600_000));
+      const { snapshot, warnings } = await resolve({ reference: 'latest', ...point });
+      expect(snapshot).toBe(id);
+      expect(warnings).toContainEqual(expect.stringContaining('a timeline that has no snapshot'));
+    },
+  );
 });
 
 describe('a snapshot with a corrupt record', () => {

@@ -1,19 +1,13 @@
 /* Resolves `latest --revision N`. After a rollback, one number stands for different data, and `latest` means the current timeline. */
-import {
-  lastRevisionOf,
-  observedAtMs,
-  planReplay,
-  type SnapshotSummary,
-  type Timeline,
-} from '@etcd-kloset/kloset';
+import { lastRevisionOf, planReplay, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
 import { isSameEtcd } from '@etcd-kloset/change-log';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
 import {
   describeDoubtAboutOrder,
   findCurrentTimeline,
+  findNewerSegmentsWithoutBase,
   findNewestPiece,
-  findSegmentsWithoutBase,
   highestRevisionOf,
   isImport,
 } from './current-timeline.ts';
@@ -115,7 +109,7 @@ export async function resolveRevision(
   const doubt = describeDoubtAboutOrder(history, timeline);
   if (doubt !== undefined) warnings.push(doubt);
   const newest = findNewestPiece(timeline);
-  if (findSegmentsWithoutBase(history, observedAtMs(newest)).length > 0)
+  if (findNewerSegmentsWithoutBase(history, timeline).length > 0)
     warnings.push(
       'the newest changes belong to a timeline that has no snapshot, so this revision is taken from an earlier one',
     );

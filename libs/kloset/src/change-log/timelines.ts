@@ -59,7 +59,11 @@ export async function readHistory(
   sinceMs = Infinity,
 ): Promise<StoredHistory> {
   if (snapshots.length === 0) return { timelines: [], segments: [], skipped: [] };
-  const oldest = snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
+  // An imported file may be dated by its import, so segments from long before that can have newer writes.
+  const hasOnlyImports = snapshots.every(({ etcd }) => etcd.clusterId === undefined);
+  const oldest = hasOnlyImports
+    ? 0
+    : snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
   const skipped: SkippedObject[] = [];
   // The oldest snapshot holds revisions from shortly before it was taken, and their times are in earlier segments.
   const segments = await readSegmentOutlines(
