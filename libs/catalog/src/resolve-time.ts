@@ -139,12 +139,14 @@ function describeUncertainty(
   time: Date,
 ): string | undefined {
   if (uncertainUpTo !== undefined) {
-    // A paused follower receives the last writes of a timeline long after its end.
+    // A paused follower receives some of the last writes of a timeline long after its end, and misses the others.
     const next = timelines.slice(timelines.indexOf(timeline) + 1).find((each) => !isImport(each));
     const isAtEnd = next !== undefined && observedAtMs(findNewestPiece(timeline)) < +time;
+    const possibleStates = isAtEnd
+      ? `at revision ${revision} or a later one then, or already on timeline ${next.number}`
+      : `between revisions ${revision} and ${uncertainUpTo} then`;
     return (
-      `the write times around ${time.toISOString()} are uncertain: the cluster was between revisions ${revision} and ${uncertainUpTo} then` +
-      (isAtEnd ? `, or already on timeline ${next.number}. ` : '. ') +
+      `the write times around ${time.toISOString()} are uncertain: the cluster was ${possibleStates}. ` +
       `Revision ${revision} is used, because it includes no later write`
     );
   }

@@ -64,14 +64,17 @@ export async function findDataLoss(
     Infinity,
     await readSegmentsAfter(cluster, before, signal),
   );
-  const time = segments.length === 0 ? new Date(before.time) : lastWriteTime(segments.at(-1)!);
+  const writtenBy = segments.length === 0 ? new Date(before.time) : lastWriteTime(segments.at(-1)!);
+  // A paused follower can receive the last write after the loss was detected.
+  const isTimeKnown = +writtenBy <= Date.parse(first.time);
+  const time = isTimeKnown ? writtenBy : new Date(first.time);
   const command = suggestCommand('recover', [before.id], { cluster: name, time: 'now' });
   return {
     snapshot: first.id,
     detectedAt: new Date(first.time),
     lastWrite: { snapshot: before.id, revision, time },
     message:
-      `etcd lost its data: ${name} was at revision ${revision} at ${time.toISOString()}, ` +
+      `etcd lost its data: ${name} was at revision ${revision}${isTimeKnown ? ` at ${time.toISOString()}` : ''}, ` +
       `and had started again without that data by ${first.time}`,
     advice:
       `To recover the last write before the loss, run \`${command}\` with your other options. The same snapshot and --time now also work ` +

@@ -98,6 +98,7 @@ export class RandomHistory {
       const isExplained =
         found === 0 ||
         rangeEnd >= state.revision ||
+        stderr.includes('or a later one then') ||
         (found > 0 && timeMs - ancestors[found - 1]!.fromMs < UNNOTICED_DELAY_MS);
       if (found === -1 || !isExplained) throw new Error(`The wrong state ${context}`);
       if (found === 0) exact++;
