@@ -11,6 +11,7 @@ import { type Cluster, requireCluster, selectClusters } from '@etcd-kloset/klose
 import { revisionRange } from '@etcd-kloset/restore';
 import { type Action } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
+import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { formatCount, formatTime, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
@@ -32,6 +33,7 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
   if (at !== undefined && revision !== undefined)
     throw new UsageError('--at and --revision exclude each other.', 'Give one of them.');
   const prefix = parsePrefixArgument(invocation);
+  allowYoungGenerationGrowth();
   return withStore(invocation, prefix === undefined ? 'read' : 'decrypt', async (store, ring) => {
     await requireCluster(store, ring, options.cluster);
     const clusterCatalogs: ClusterCatalog[] = [];

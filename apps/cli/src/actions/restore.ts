@@ -24,6 +24,7 @@ import {
   type RestorePlan,
   selectRestorePoint,
 } from '@etcd-kloset/restore-plan';
+import { allowYoungGenerationGrowth, limitYoungGeneration } from '../gc-tuning.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
@@ -55,7 +56,9 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     ring.dataPrivateKey(ring.epoch);
     const [reference] = invocation.arguments as [string];
     const prefix = parsePrefixArgument(invocation, 1);
+    allowYoungGenerationGrowth();
     const point = await selectRestorePoint({ store, ring }, { ...options, reference }, signal);
+    limitYoungGeneration();
     point.notes.forEach(report.note);
     point.warnings.forEach(report.warn);
     const snapshot = await point.openState();

@@ -60,6 +60,9 @@ const indexSchema = z.object({
   snapshots: z.array(summarySchema),
 });
 const activitySchema = z.record(z.string(), headerSchema.shape.activity);
+/** Compiling takes some milliseconds, so it is left to the first reader of an index. */
+let compiledIndexSchema: typeof indexSchema | undefined;
+let compiledActivitySchema: typeof activitySchema | undefined;
 
 /** The headers in one object of the change log. */
 export type IndexEntry = z.infer<typeof entrySchema>;
@@ -173,7 +176,7 @@ export function openHeaderIndex({ ring, id: cluster }: Cluster, id: string, byte
   const plaintext = decryptObject(ring, cluster, { magic: 'KLI', kind: 'index', id }, bytes, name);
   const reader = new ByteReader(plaintext, name);
   const { objects, snapshots } = parseJsonKeepingUnknownFields(
-    indexSchema,
+    (compiledIndexSchema ??= z.compile(indexSchema)),
     reader.raw(reader.varint()),
     name,
   );
@@ -184,7 +187,11 @@ export function openHeaderIndex({ ring, id: cluster }: Cluster, id: string, byte
     objects: new Map(objects.map((entry) => [entry.id, entry])),
     snapshots,
     readActivity: (segment) =>
-      (activity ??= parseJsonKeepingUnknownFields(activitySchema, activityJson, name))[segment],
+      (activity ??= parseJsonKeepingUnknownFields(
+        (compiledActivitySchema ??= z.compile(activitySchema)),
+        activityJson,
+        name,
+      ))[segment],
   };
 }
 

@@ -51,7 +51,8 @@ export function parseJsonKeepingUnknownFields<Schema extends z.ZodType>(
   object: string,
 ): z.output<Schema> {
   const validate = (value: unknown): z.output<Schema> => {
-    schema.parse(value);
+    // `validate` builds no copy, and `parse` explains a failure.
+    if (!z.validate(schema, value)) schema.parse(value);
     return value as z.output<Schema>;
   };
   return parseJsonWithSchema(z.unknown().transform(validate), json, object);
