@@ -296,6 +296,7 @@ const QUIET_BACKUP = [
   'LIST clusters/…/',
   'LIST clusters/…/',
   'LIST followed/…/',
+  'LIST followed/…/0-recent/',
   'PUT clusters/…/chunks/…',
   'PUT clusters/…/chunks/…',
   'PUT clusters/…/chunks/…',

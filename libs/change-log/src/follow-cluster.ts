@@ -144,7 +144,12 @@ async function storeSegments(
       if (ended.aborted && pending.isEmpty) break;
       if (!isUnavailable)
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);
-      if (ended.aborted) throw error;
+      if (ended.aborted) {
+        warn?.(
+          `stopped, but the changes after revision ${pending.oldestReadySegment()?.from.revision ?? stored} are not stored. The next start reads them from etcd again, unless it has compacted them`,
+        );
+        throw error;
+      }
       isUnavailable = true;
       await sleep(Math.min(everyMs, RETRY_MS), undefined, { signal: ended }).catch(() => undefined);
     }

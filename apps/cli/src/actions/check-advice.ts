@@ -47,7 +47,7 @@ export function listRepairSteps(
   }
   const last = generalProblems.some(({ kind }) => kind === 'followed')
     ? [
-        `The revisions in the damaged change-log segments cannot be restored. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${commandForStore('repair', store)} --key-file FILE`,
+        `The revisions in the damaged change-log segments cannot be restored, unless another segment has them too. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${commandForStore('repair', store)} --key-file FILE`,
       ]
     : [];
   if (snapshotProblems.length === 0) return [...steps, ...last];

@@ -331,7 +331,7 @@ function formatCheckResult(
       ? frozen.objects + listed.objects === 0
         ? 'the store is intact'
         : 'the store is intact, as far as it was read'
-      : `the store is DAMAGED: ${plural(problems.length, 'problem')}`,
+      : `the store ${putBack.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${plural(problems.length, 'problem')}`,
     ...(next.length === 0 ? [] : ['', 'Next:', ...next.map((step, at) => `  ${at + 1}. ${step}`)]),
   ].join('\n');
 }

@@ -8,7 +8,7 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { value, withDefault, withFormerName } from '../options/option.ts';
-import { parseTimeout } from '../options/value-parsers.ts';
+import { duration, parseTimeout } from '../options/value-parsers.ts';
 import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 
@@ -37,9 +37,8 @@ export const followOptions = {
 } as const;
 
 export function parseInterval(text: string, minSeconds = 1): number {
-  const ms = parseTimeout(text);
-  if (ms < minSeconds * 1000) throw new Error(`is less than ${minSeconds}s`);
-  return ms;
+  if (duration(text) < minSeconds * 1000) throw new Error(`is less than ${minSeconds}s`);
+  return parseTimeout(text);
 }
 
 export const follow = defineCommand({
