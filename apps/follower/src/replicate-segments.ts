@@ -1,7 +1,7 @@
 import { type Cluster, changeLogObjectName, putObject, readEncryptedSegment } from '@etcd-kloset/kloset';
 import { type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 
-/** For each target. A roll-up is stored right after a small segment, and a copy may take longer than a short interval. */
+/** The limit applies to each target store. A roll-up is stored right after a small segment, and a copy may take longer than a short interval. */
 const MAX_RUNNING_COPIES = 4;
 
 /**

@@ -44,7 +44,7 @@ const entrySchema = z.object({
       arrived: count.optional(),
       offset: count,
       size: count,
-      // The header's own rules for these long fields would take longer than all the rest.
+      // These long fields are checked less strictly than in a header, because that would take most of the time.
       head: headerSchema.extend({
         writeTimes: z.string().optional(),
         rowCrcs: z.string().optional(),
@@ -60,7 +60,7 @@ const indexSchema = z.object({
   snapshots: z.array(summarySchema),
 });
 const activitySchema = z.record(z.string(), headerSchema.shape.activity);
-/** Compiling takes some milliseconds, so it is left to the first reader of an index. */
+/** Compiling a schema takes some milliseconds, so that happens when the first index is read. */
 let compiledIndexSchema: typeof indexSchema | undefined;
 let compiledActivitySchema: typeof activitySchema | undefined;
 

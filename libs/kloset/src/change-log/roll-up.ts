@@ -8,7 +8,7 @@ export interface SegmentContent {
   readonly rows: RawRows;
 }
 
-/** A minute keeps the resolution of six segments of ten seconds. */
+/** A roll-up keeps as many write times as six segments of ten seconds would. */
 const MAX_WRITE_TIMES = 3072;
 
 function isLate({ after, to, writeTimes }: SegmentDescription): boolean {

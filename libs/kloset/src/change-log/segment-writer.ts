@@ -14,7 +14,7 @@ import { type SegmentDescription } from './segment-schema.ts';
 import { putSegment } from './segment.ts';
 import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
 
-/** The default interval, so that the roll-ups are the change log that this interval gives. */
+/** A batch lasts as long as the default interval, so that readers find as many objects as at that interval. */
 const BATCH_MS = 60_000;
 const BATCH_BYTES = 8 * 1024 * 1024;
 /** A follower that has just started writes no index, because many of them may start at once. */
@@ -133,7 +133,7 @@ export class SegmentWriter {
     const { limitConcurrency, signal = new AbortController().signal } = this.#options;
     const timeMs = +timeOfId(id);
     const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
-    // The minimum takes effect if the clock has been set back.
+    // If the clock has been set back, the next index is due earlier than planned.
     const dueAtMs = Math.min(this.#nextIndexAtMs ?? Infinity, endOfPeriod(timeMs + FIRST_INDEX_AFTER_MS));
     this.#nextIndexAtMs = timeMs < dueAtMs ? dueAtMs : endOfPeriod(timeMs);
     if (timeMs < dueAtMs || signal.aborted) return;

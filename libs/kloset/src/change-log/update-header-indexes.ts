@@ -18,7 +18,7 @@ import { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './lis
 import { readHeadersByObject } from './segment-headers.ts';
 import { listIds } from '../store/list-ids.ts';
 
-/** A reader of a week needs at most 7 + 3 + 5 + 3 indexes, and the headers of the last quarter of an hour. */
+/** The periods that an index can cover. With these, a week takes at most 18 indexes, and the headers of the last quarter of an hour. */
 const PERIODS_MS = [1440, 360, 60, 15].map((minutes) => minutes * 60_000);
 export const SHORTEST_INDEX_MS = PERIODS_MS.at(-1)!;
 const DAY_MS = PERIODS_MS[0]!;

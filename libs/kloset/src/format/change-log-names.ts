@@ -33,7 +33,7 @@ export function newRetractionId(now: Date): string {
   return timestampPrefix(id) + RETRACTION_DIGITS + suffixOfId(id).slice(RETRACTION_DIGITS.length);
 }
 
-/** It is also true for a few other segments. */
+/** Whether an id has the form of a retraction's. One in 65,536 other segments has it by chance. */
 export function isRetractionId(id: string): boolean {
   return suffixOfId(id).startsWith(RETRACTION_DIGITS);
 }

@@ -3,10 +3,10 @@ import { type Store } from './store.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 
-/** Several hours of a busy cluster's change log. */
+/** The memo keeps at most this many bytes of objects, which is several hours of a busy cluster's change log. */
 export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
 
-/** Something that was taken from a header index. */
+/** A header or a summary that was taken from an index, and not from its own object. */
 export interface IndexClaim {
   /** The time in the name of the object that it describes. */
   readonly timeMs: number;
