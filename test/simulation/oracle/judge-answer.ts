@@ -189,7 +189,12 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
     states.some((state) => state.parent === disk.state && restorable.has(state)),
   );
   // The store does not record when an era ended, so its last stored write is the answer for every time up to the next era.
-  const isBeforeDataLoss = facts.openDataLoss?.era === era + 1 && ofEra.at(-1)?.state === disk.state;
+  // A damaged piece still shows that there were later writes.
+  const lastOfEra = facts.livePieces.findLast((piece) => piece.era === era);
+  const isBeforeDataLoss =
+    facts.openDataLoss?.era === era + 1 &&
+    ofEra.at(-1)?.state === disk.state &&
+    lastOfEra?.state === disk.state;
   const isUnambiguous =
     !facts.hasForeignBackup &&
     !(facts.hasDataLoss && facts.wasOvertaken(era)) &&
