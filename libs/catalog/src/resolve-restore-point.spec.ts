@@ -19,6 +19,8 @@ import { findKnownDamage } from './known-damage.ts';
 import { resolveRestorePoint, type RestorePointRequest } from './resolve-restore-point.ts';
 import { readRestorePoints } from './restore-point-catalog.ts';
 
+const NO_ROWS = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
+
 let folder: string;
 let storage: Storage;
 let cluster: Cluster;
@@ -70,6 +72,26 @@ describe('`latest`', () => {
   });
 });
 
+it('a data loss is dated by the last contact with etcd if a paused follower received the last write later', async () => {
+  const etcd = { clusterId: 'cdf818194e3a8c32', members: [], alarms: [] };
+  const { id } = await putSnapshot(3, { etcd: { ...etcd, timeline: 1 } });
+  const seenAt = Date.now() - 2 * 3_600_000;
+  const header = {
+    etcdCluster: etcd.clusterId,
+    timeline: 1,
+    after: 120,
+    to: 121,
+    times: [],
+    writeTimes: '',
+    seenAt,
+  };
+  await putSegment(cluster, header, NO_ROWS, new Date());
+  await putSnapshot(1, { revision: 1, compactRevision: 0, insteadOf: id, etcd: { ...etcd, timeline: 2 } });
+  await expect(resolve({ reference: 'latest' })).rejects.toThrow(
+    `prod was at revision 121 at ${new Date(seenAt).toISOString()}`,
+  );
+});
+
 describe('an imported file that is the only snapshot left', () => {
   it.each([
     ['the newest write', { time: 'now' }],
@@ -78,9 +100,8 @@ describe('an imported file that is the only snapshot left', () => {
     'serves %s with a warning about newer segments that have lost their snapshot',
     async (_name, point) => {
       const { id } = await putSnapshot(1, { source: 'file', etcd: { members: [], alarms: [] } });
-      const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
       const header = { etcdCluster: 'cdf818194e3a8c32', timeline: 1, after: 200, to: 210, times: [] };
-      await putSegment(cluster, header, noRows, new Date(Date.now() - 2 * 3_600_000));
+      await putSegment(cluster, header, NO_ROWS, new Date(Date.now() - 2 * 3_600_000));
       const { snapshot, warnings } = await resolve({ reference: 'latest', ...point });
       expect(snapshot).toBe(id);
       expect(warnings).toContainEqual(expect.stringContaining('a timeline that has no snapshot'));

@@ -9,8 +9,10 @@ import {
   type Cluster,
   lastWriteTime,
   listClusterObjects,
+  observedAtMs,
   planReplay,
   readSegmentsAfter,
+  type SegmentOutline,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { findFirstSummary, findLastUnambiguousBackup } from './find-backup.ts';
@@ -64,22 +66,25 @@ export async function findDataLoss(
     Infinity,
     await readSegmentsAfter(cluster, before, signal),
   );
-  const writtenBy = segments.length === 0 ? new Date(before.time) : lastWriteTime(segments.at(-1)!);
-  // A paused follower can receive the last write after the loss was detected.
-  const isTimeKnown = +writtenBy <= Date.parse(first.time);
-  const time = isTimeKnown ? writtenBy : new Date(first.time);
+  const time = segments.length === 0 ? new Date(before.time) : estimateLastWriteTime(segments.at(-1)!);
   const command = suggestCommand('recover', [before.id], { cluster: name, time: 'now' });
   return {
     snapshot: first.id,
     detectedAt: new Date(first.time),
     lastWrite: { snapshot: before.id, revision, time },
     message:
-      `etcd lost its data: ${name} was at revision ${revision}${isTimeKnown ? ` at ${time.toISOString()}` : ''}, ` +
+      `etcd lost its data: ${name} was at revision ${revision} at ${time.toISOString()}, ` +
       `and had started again without that data by ${first.time}`,
     advice:
       `To recover the last write before the loss, run \`${command}\` with your other options. The same snapshot and --time now also work ` +
       `with the other commands. If ${name} was rebuilt on purpose, confirm that with \`etcd-kloset backup --new-cluster\`.`,
   };
+}
+
+/** A paused follower receives the last writes only after the loss. Its last contact with etcd is then nearer to their time. */
+function estimateLastWriteTime(segment: SegmentOutline): Date {
+  const received = lastWriteTime(segment);
+  return segment.writeTimes === '' ? new Date(Math.min(+received, observedAtMs(segment))) : received;
 }
 
 /** A restore can change the cluster id, and losing the data then changes it back. The members keep their addresses. */
