@@ -176,6 +176,7 @@ export {
   listSegmentObjects,
   listSegmentsBehindRollUps,
 } from './change-log/list-change-log.ts';
+export { isIndexId } from './format/change-log-names.ts';
 export { selectCurrentIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';

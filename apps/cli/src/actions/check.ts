@@ -6,9 +6,11 @@ import {
   checkStore,
   resolveClusterName,
   CLUSTERS_PREFIX,
+  isIndexId,
   type KeyRing,
   listClusters,
   openStore,
+  parseObjectName,
   type Store,
 } from '@etcd-kloset/kloset';
 import { mergePlans, planThaw, type ThawPlan } from '@etcd-kloset/restore';
@@ -292,9 +294,7 @@ function formatCheckResult(
     ...problems.flatMap(({ object, problem, message, neededBy, cluster }) => [
       `${problemLabel(problem)}: ${object}${formatClusterSuffix(cluster, names)}`,
       `  ${stripObjectName(message, object)}`,
-      ...(problem === 'endangered'
-        ? []
-        : [neededBy.length === 0 ? '  no snapshot needs it' : `  needed by ${neededBy.join(', ')}`]),
+      ...(problem === 'endangered' ? [] : [`  ${describeNeed(object, neededBy)}`]),
     ]),
     `checked ${checkScope}: ${plural(objects, 'object')}, ${formatBytes(bytes)}, ${plural(snapshots, 'snapshot')} of ${plural(clusters, 'cluster')}`,
     ...(listed.objects === 0
@@ -334,6 +334,15 @@ function formatCheckResult(
       : `the store ${putBack.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${plural(problems.length, 'problem')}`,
     ...(next.length === 0 ? [] : ['', 'Next:', ...next.map((step, at) => `  ${at + 1}. ${step}`)]),
   ].join('\n');
+}
+
+function describeNeed(object: string, neededBy: readonly string[]): string {
+  if (neededBy.length > 0) return `needed by ${neededBy.join(', ')}`;
+  const { kind, id } = parseObjectName(object);
+  if (kind !== 'followed') return 'no snapshot needs it';
+  return isIndexId(id)
+    ? 'it is an index, so no revision is lost'
+    : 'no snapshot needs it; the plan of `repair` shows whether revisions are lost';
 }
 
 function formatColdObjects({ objects, bytes, snapshots }: CheckResult['frozen']): string[] {

@@ -150,7 +150,7 @@ function formatStep(step: RepairStep): string {
     case 'mark lost':
       return `record that the change log has permanently lost ${formatRevisionSpan(step.revisions)}`;
     case 'remove':
-      return `delete ${object}: it is corrupt and not needed`;
+      return `delete ${object}: it is corrupt${parseObjectName(object).kind === 'followed' ? '' : ' and not needed'}`;
   }
 }
 

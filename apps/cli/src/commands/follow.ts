@@ -48,7 +48,8 @@ export const follow = defineCommand({
 revision. If there is no usable base snapshot, it first takes a full snapshot as \`backup\` does. Keep
 running \`backup\` every hour, because every restore starts from a snapshot.
 
-A writer key is sufficient. On SIGINT or SIGTERM it stores the buffered changes and exits with 0.`,
+A writer key is sufficient. On SIGINT or SIGTERM it stores the buffered changes and exits with 0,
+or fails at once if the store is unavailable.`,
   arguments: [],
   options: followOptions,
   examples: [

@@ -171,7 +171,7 @@ function requireKeysValid(
     );
     return;
   }
-  const outcomeText = ring.role === 'keeper' ? 'nothing was changed' : 'nothing was stored';
+  const outcomeText = ring.role === 'keeper' ? 'nothing was changed' : 'the old key can store nothing more';
   throw new KlosetStoreError('key.ended', `${rotated} at ${end.toISOString()}; ${outcomeText}.`, {
     advice: `${renewalAdvice(ring)[0]!.toUpperCase()}${renewalAdvice(ring).slice(1)}.`,
     context: { epoch: ring.epoch, newest: next },
@@ -181,5 +181,5 @@ function requireKeysValid(
 function renewalAdvice({ role, clusterOnly }: KeyRing): string {
   if (role === 'owner') return 'ask another owner to add you again with `etcd-kloset keys add`';
   const clusterFlag = clusterOnly === undefined ? '' : ` --cluster ${JSON.stringify(clusterOnly.name)}`;
-  return `ask the store's owner to create a new one with \`etcd-kloset keys ${describeRole(role)}${clusterFlag}\``;
+  return `ask the store's owner to create a new key with \`etcd-kloset keys ${describeRole(role)}${clusterFlag}\``;
 }
