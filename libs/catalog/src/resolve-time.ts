@@ -14,6 +14,7 @@ import {
   type StoredHistory,
   type Timeline,
 } from '@etcd-kloset/kloset';
+import { isSameEtcd } from '@etcd-kloset/change-log';
 import { requireUnambiguousName } from '@etcd-kloset/restore';
 import { findFollowerLiveness } from './change-log-state.ts';
 import { findNewestPiece, isImport, listPieces, readRecentHistory } from './current-timeline.ts';
@@ -177,9 +178,11 @@ function describeEnding(
       : undefined;
   }
   const isEndingKnown = timeline.segments.length > 0 || next.first.insteadOf !== undefined;
-  return isEndingKnown && +time < next.atMs
-    ? `${lastSeen}, and had another history by ${new Date(next.atMs).toISOString()}. Writes in between are not stored`
-    : undefined;
+  if (!isEndingKnown || +time >= next.atMs) return undefined;
+  const isOtherCluster =
+    next.first.insteadOf !== undefined && !isSameEtcd(timeline.snapshots.at(-1)!, next.first);
+  const change = isOtherCluster ? 'another cluster had its name' : 'had another history';
+  return `${lastSeen}, and ${change} by ${new Date(next.atMs).toISOString()}. Writes in between are not stored`;
 }
 
 function toRestorePoint(

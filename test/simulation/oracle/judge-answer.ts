@@ -34,7 +34,7 @@ const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question
     ({ pieces }) => pieces.some(({ kind, state }) => kind === 'import' && state.keys.size === 0),
   ],
   [/two clusters, or etcd may have lost its data/, (facts) => facts.hasForeignBackup || facts.hasDataLoss],
-  [/another cluster was also backed up/, (facts) => facts.hasForeignBackup],
+  [/another cluster (was also backed up|had its name)/, (facts) => facts.hasForeignBackup],
   [/(?<!may have )lost its data/, (facts) => facts.hasDataLoss],
   [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
   [
