@@ -64,12 +64,13 @@ export class ExtraBaseSnapshots {
   }
 
   async #takeIfNeeded(origin: Origin): Promise<void> {
-    const { extraBases, inStore, limitConcurrency = (work) => work(), note, warn, signal } = this.#options;
+    const { extraBases, inStore, limitConcurrency, note, warn, signal } = this.#options;
     if (extraBases === undefined || signal.aborted) return;
     const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
     const storedBytes = this.#storedBytes;
-    const measure = (): Promise<ReplaySize> =>
-      limitConcurrency(() => inStore((cluster) => this.#measureNewestReplay(cluster, origin)));
+    const measureNow = (): Promise<ReplaySize> =>
+      inStore((cluster) => this.#measureNewestReplay(cluster, origin));
+    const measure = (): Promise<ReplaySize> => limitConcurrency?.(measureNow) ?? measureNow();
     const takeIfTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
       if (size.bytes <= size.limit) return size;
       note?.('taking an extra base snapshot, so that restores replay less of the change log');

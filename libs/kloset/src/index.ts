@@ -255,7 +255,7 @@ export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
 export { hasHostFiles } from './snapshots/host-files.ts';
 export { cacheKeyList, readKeyList, readKeySection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
-export { countDeletedNewerBackups } from './damage/deleted-backups.ts';
+export { countDeletedNewerBackups } from './readers/deleted-backups.ts';
 export { type Loss, describeLoss } from './damage/snapshot-losses.ts';
 export {
   type Marker,

@@ -56,7 +56,8 @@ export async function reencryptChangeLog(
       const chunk = await ignoreObjectError(readSegmentRows(source, head, signal), signal);
       if (chunk === undefined) {
         withCorruptRows.push(head);
-        return reportCorruption(head.id);
+        reportCorruption(head.id);
+        return;
       }
       if (!dryRun)
         await putSegment(

@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { checkStore } from '../check/check-store.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
-import { countDeletedNewerBackups } from '../damage/deleted-backups.ts';
+import { countDeletedNewerBackups } from '../readers/deleted-backups.ts';
 import { isIndexId, isRecentId } from '../format/change-log-names.ts';
 import { changeLogObjectName, isJoinedId, newTimestampedId } from '../format/object-names.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
