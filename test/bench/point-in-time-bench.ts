@@ -22,6 +22,8 @@ import { formatMegabytes, formatSeconds, numberOption, printMeasurement } from '
 import { serveFolderAsS3 } from './serve-folder-as-s3.ts';
 
 const ROUNDS = numberOption('rounds', 5);
+/** A segment of this load records one write time per 118 ms, in which at most two revisions are written. */
+const MAX_OMITTED_REVISIONS = 1;
 const textOption = (name: string): string | undefined =>
   process.argv.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
 const parts = (textOption('only') ?? 'size,time,requests,latency,day').split(',');
@@ -180,7 +182,8 @@ async function timeRestore(store: string, point?: RestorePoint): Promise<number>
   );
   rmSync(inFolder('restored'));
   const { verification, revision } = JSON.parse(stdout) as { verification: string; revision: number };
-  if (verification === 'mismatch' || revision !== (point?.revision ?? revision))
+  const omittedRevisions = (point?.revision ?? revision) - revision;
+  if (verification === 'mismatch' || omittedRevisions < 0 || omittedRevisions > MAX_OMITTED_REVISIONS)
     throw new Error(
       `the restore of ${point?.name ?? store} gave revision ${revision}, which is ${verification}`,
     );
