@@ -4903,7 +4903,7 @@ export interface components {
     };
     KeeperOrder: {
       /**
-       * @description `waiting`: the `store-keeper` service has not applied the change yet. The request expires after an hour.
+       * @description `waiting`: the maintenance worker has not applied the change yet. The request expires after an hour.
        * @enum {string}
        */
       state: 'done' | 'waiting';

@@ -234,7 +234,7 @@ export function findRestorableStates(pieces: readonly StoredPiece[], era: number
   return new Set([...reachable, ...snapshots.flatMap(({ states }) => states)]);
 }
 
-/** See "Joined segments" in docs/reference/store-format.md. */
+/** See "Merged segments" in docs/reference/store-format.md. */
 function readJoinedDirectory(bytes: Buffer): Placement[] {
   const frame = bytes.subarray(21, 17 + bytes.readUInt32LE(9));
   const { stretches } = JSON.parse(zstdDecompressSync(frame).toString()) as {

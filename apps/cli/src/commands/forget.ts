@@ -12,7 +12,7 @@ import { defineCommand } from './command.ts';
 const sharedOptions = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
 
 const defineKeepOption = (periods: string) =>
-  value('N', `keep one snapshot (the newest) for each of the last N ${periods}`, parseKeepCount);
+  value('N', `keep one snapshot for each of the last N ${periods}`, parseKeepCount);
 
 const keepChangeLogOption = {
   keepChangeLog: withFormerName(

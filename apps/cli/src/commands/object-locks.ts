@@ -47,7 +47,7 @@ export const locksExtend = defineCommand({
   about: 'extend the locks on the objects that snapshots still need',
   details: `Renews every lock that has less than half of the lock period left, so run it more often than
 that. It is safe to run at any time. With a maintenance key, the locks of forgotten snapshots are left to
-expire; without a key, everything is locked.
+expire. Without a key, their locks are extended too.
 
 Needs the permissions s3:ListBucket, s3:ListBucketVersions, s3:GetObject, s3:GetObjectRetention and
 s3:PutObjectRetention. The exit code is 1 if an object could not be locked or is missing.`,

@@ -54,6 +54,7 @@ export function formatRecoverySheet(
       : []),
     '2. Recover the hosts that run etcd. The command shows its plan, and asks before it changes anything:',
     ...indent([suggestCommand('recover', [], { ssh, ...access })]),
+    '   - With continuous backup, add --time now to include the writes after the newest snapshot.',
     '   - If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime.',
     '     Point the load balancer at them first.',
     '   - To return to an earlier state, add --time TIME. To roll back `kubeadm upgrade`, also add --restore-manifests.',

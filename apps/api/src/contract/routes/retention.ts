@@ -79,7 +79,7 @@ const orderSchema = z
   .object({
     state: z.enum(['done', 'waiting']).meta({
       description:
-        '`waiting`: the `store-keeper` service has not applied the change yet. The request expires after an hour.',
+        '`waiting`: the maintenance worker has not applied the change yet. The request expires after an hour.',
     }),
   })
   .meta({ id: 'KeeperOrder' });
