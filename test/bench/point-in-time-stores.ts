@@ -145,6 +145,6 @@ async function pruneCopy(source: string, target: string): Promise<void> {
   for (const hoursLater of [0, 3]) {
     const now = (): Date => new Date(Date.now() + hoursLater * HOUR_MS);
     const storage = { ...cluster.store.storage, now: () => Promise.resolve(now()) };
-    await prune({ ...cluster.store, storage }, cluster.ring, { now, keepFollowedMs: 30 * DAY_MS });
+    await prune({ ...cluster.store, storage }, cluster.ring, { now, keepChangeLogMs: 30 * DAY_MS });
   }
 }

@@ -39,7 +39,7 @@ export async function recordHistory(
   const [{ client }, endpoints] = [etcd, [etcd.member.address]];
   const minuteMs = Math.min(1500, Math.max(200, megabytes));
   const backUp = ({ store, owner: ring }: TestStore) =>
-    backupCluster({ store, ring, cluster: CLUSTER, connection: { endpoints }, isFollowed: true });
+    backupCluster({ store, ring, cluster: CLUSTER, connection: { endpoints }, verifyChangeLog: true });
   try {
     const state = await fillKube(client, { targetBytes: megabytes * 1e6 });
     const hourStarts = [(await backUp(recorded)).revision];

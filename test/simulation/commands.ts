@@ -103,7 +103,7 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
     case 'backup':
       return backUp(world, {
         fullEveryMs: event.incremental ? 86_400_000 : undefined,
-        isFollowed: event.verifyChangeLog,
+        verifyChangeLog: event.verifyChangeLog,
       });
     case 'backup --new-cluster':
       await backUp(world, { isNewCluster: true });
@@ -124,9 +124,9 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
       );
     }
     case 'prune': {
-      const [store, keepFollowedMs] = [world.stores[event.store], event.keepSeconds * 1000];
-      return expectWindowKept(world, store, keepFollowedMs, () =>
-        prune(store.store, store.keys.owner, { keepFollowedMs }),
+      const [store, keepChangeLogMs] = [world.stores[event.store], event.keepSeconds * 1000];
+      return expectWindowKept(world, store, keepChangeLogMs, () =>
+        prune(store.store, store.keys.owner, { keepChangeLogMs }),
       );
     }
     case 'copy':

@@ -33,16 +33,14 @@ describe('findRetiredNames', () => {
 
 describe('applyExceptions', () => {
   const released = { keeperKey: ['keys/'] };
-  const notYetRenamed = ['old/'];
   const apply = (...files: string[]): ReturnType<typeof applyExceptions> =>
     applyExceptions(
       files.flatMap((file) => findRetiredNames(file, 'let keeperKey, sealedRows;')),
       released,
-      notYetRenamed,
     );
 
-  it('allows a released name only in its paths, and any name in a path that is not renamed yet', () => {
-    const { violations, unusedExceptions } = apply('keys/a.ts', 'old/a.ts', 'new/a.ts');
+  it('allows a released name only in its paths', () => {
+    const { violations, unusedExceptions } = apply('keys/a.ts', 'new/a.ts');
     expect(violations.map(({ file, found }) => `${file} ${found}`)).toEqual([
       'keys/a.ts sealedRows',
       'new/a.ts keeperKey',
@@ -52,6 +50,6 @@ describe('applyExceptions', () => {
   });
 
   it('reports the exceptions that nothing needs any more', () => {
-    expect(apply('new/a.ts').unusedExceptions).toEqual(['keeperKey in keys/', 'old/']);
+    expect(apply('new/a.ts').unusedExceptions).toEqual(['keeperKey in keys/']);
   });
 });

@@ -1,6 +1,6 @@
 import ts from 'typescript';
 import { type Finding } from './find-retired-terms.ts';
-import { NOT_YET_RENAMED, RELEASED_NAMES, RETIRED_WORDS } from './retired-names.ts';
+import { RELEASED_NAMES, RETIRED_WORDS } from './retired-names.ts';
 
 export interface NameFinding extends Finding {
   readonly file: string;
@@ -53,18 +53,16 @@ function splitIntoWords(name: string): string {
 export function applyExceptions(
   findings: readonly NameFinding[],
   releasedNames = RELEASED_NAMES,
-  notYetRenamed = NOT_YET_RENAMED,
 ): { violations: NameFinding[]; unusedExceptions: string[] } {
-  const exceptions: { path: string; name?: string }[] = [
-    ...Object.entries(releasedNames).flatMap(([name, paths]) => paths.map((path) => ({ name, path }))),
-    ...notYetRenamed.map((path) => ({ path })),
-  ];
+  const exceptions = Object.entries(releasedNames).flatMap(([name, paths]) =>
+    paths.map((path) => ({ name, path })),
+  );
   const covers = ({ path, name }: (typeof exceptions)[number], { file, found }: NameFinding): boolean =>
-    file.startsWith(path) && (name === undefined || name === found);
+    file.startsWith(path) && name === found;
   return {
     violations: findings.filter((finding) => !exceptions.some((exception) => covers(exception, finding))),
     unusedExceptions: exceptions
       .filter((exception) => !findings.some((finding) => covers(exception, finding)))
-      .map(({ path, name }) => (name === undefined ? path : `${name} in ${path}`)),
+      .map(({ path, name }) => `${name} in ${path}`),
   };
 }

@@ -25,12 +25,18 @@ export const RETIRED_WORDS: readonly (readonly [pattern: RegExp, instead: string
 /** Released or stored names, each with the paths that may declare it. */
 export const RELEASED_NAMES: Readonly<Record<string, readonly string[]>> = {
   // Fields of JSON output, events, settings and Kubernetes resources.
-  followed: ['apps/cli/src/copy/', 'apps/controller/src/resources/', 'libs/jobs/'],
+  followed: [
+    'apps/cli/src/copy/',
+    'apps/controller/src/resources/',
+    'libs/jobs/',
+    'libs/kloset/src/prune/prune-run.ts',
+  ],
   followedIgnored: ['apps/cli/src/copy/'],
   newestProven: ['apps/api/src/store-index/store-state.ts', 'apps/controller/src/resources/'],
   objective: ['apps/controller/src/resources/', 'apps/embedded/src/demo/'],
   objectiveMs: ['apps/console/src/events/'],
   objectiveSeconds: ['libs/platform/src/config/'],
+  sound: ['libs/catalog/src/stored-evidence.ts', 'libs/kloset/src/check/check-types.ts'],
   // An operation, an option and a queue.
   listMoments: ['apps/api/src/contract/'],
   keeperKeyFile: ['apps/cli/src/store/'],
@@ -48,22 +54,3 @@ export const RELEASED_NAMES: Readonly<Record<string, readonly string[]>> = {
   getSealed: ['libs/jobs/'],
   replaceBySealed: ['libs/jobs/'],
 };
-
-/** The paths whose names have not been renamed yet. This list may only shrink. */
-export const NOT_YET_RENAMED: readonly string[] = [
-  'apps/cli/src/restore-job/verify-restored-cluster.ts',
-  'apps/follower/src/continuous-backup.ts',
-  'libs/backup/',
-  'libs/catalog/',
-  'libs/change-log/',
-  'libs/etcd/',
-  'libs/jobs/src/staging/staging-scripts.ts',
-  'libs/kloset/src/change-log/',
-  'libs/kloset/src/check/',
-  'libs/kloset/src/format/object-names.ts',
-  'libs/kloset/src/objects/chunk-object.ts',
-  'libs/kloset/src/prune/',
-  'libs/replication/',
-  'libs/snapshot-io/src/read/opened-snapshot.ts',
-  'libs/storage/src/storage.ts',
-];

@@ -36,7 +36,7 @@ type Limiter = ReturnType<typeof createLimiter>;
 
 /** The limits that all clusters of this process share. */
 export interface SharedLimits {
-  readonly room: SharedMemoryBudget;
+  readonly memoryBudget: SharedMemoryBudget;
   readonly backupLimiter: Limiter;
   readonly extraBaseLimiter: Limiter;
   /** One limiter per store, so that an unresponsive store does not block the others. */
@@ -56,7 +56,7 @@ const REDIS_PAUSE_MS = 5_000;
 export function startContinuousBackup(
   boot: Boot,
   cluster: RegisteredCluster,
-  { room, backupLimiter, extraBaseLimiter, resumeLimiters }: SharedLimits,
+  { memoryBudget, backupLimiter, extraBaseLimiter, resumeLimiters }: SharedLimits,
 ): Background {
   const { config, fastRedis, log, metrics, redis, registry, stores } = boot;
   const { name, store } = cluster;
@@ -121,7 +121,7 @@ export function startContinuousBackup(
     followCluster({
       connection: loadEtcdConnection,
       inStore: withClusterInStore,
-      memoryBudget: room,
+      memoryBudget,
       signal,
       backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
       extraBases: {

@@ -68,7 +68,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     this.#boot = boot;
     this.#intervalMs = intervalMs;
     this.#sharing = {
-      room: new SharedMemoryBudget(SHARE_OF_MEMORY * memoryLimit()),
+      memoryBudget: new SharedMemoryBudget(SHARE_OF_MEMORY * memoryLimit()),
       backupLimiter: createLimiter(BACKUPS_AT_ONCE),
       extraBaseLimiter: createLimiter(EXTRA_BASES_AT_ONCE),
       resumeLimiters: Object.fromEntries(

@@ -106,7 +106,7 @@ async function buildDraft(
       onWarning: warn,
     }),
     proof: definition.proof,
-    isFollowed: definition.followSeconds !== undefined,
+    verifyChangeLog: definition.followSeconds !== undefined,
     onGap: (gap) => {
       metrics.changeLogGaps.add(1, logFields);
       return emitOnce(redis, 'cluster.gap', { ...logFields, ...gap });

@@ -87,7 +87,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     ),
   ]);
   const { clusters } = await prune(deferringStore, openedStore.ring, {
-    keepFollowedMs: maintenance.keepFollowed,
+    keepChangeLogMs: maintenance.keepFollowed,
     massDeletion: config.stores[store]!.massDeletion,
     signal,
   });

@@ -29,7 +29,7 @@ import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snap
 import { readChanges } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
-import { compareHashes, unprovenVerdict, type Verdict } from './3-prove/compare-hashes.ts';
+import { compareHashes, unverifiedVerdict, type Verdict } from './3-prove/compare-hashes.ts';
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/draft-record.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
@@ -62,7 +62,7 @@ export interface BackupOptions extends Observer, AttachOptions {
    */
   readonly isNewCluster?: boolean | undefined;
   /** The cluster has a change log, which is verified against the rows that etcd still has. Default: false. */
-  readonly isFollowed?: boolean | undefined;
+  readonly verifyChangeLog?: boolean | undefined;
   /** Called where the change log differs from etcd. The snapshot has etcd's data. */
   readonly onGap?: ((gap: ChangeLogGap) => unknown) | undefined;
   /** The folder for the spool file. Default: the system's temporary folder. */
@@ -114,7 +114,7 @@ export async function withDraft<Sink extends ChunkSink, Result>(
     const drafted =
       (await draftIncrementalSnapshot(backup, makeSink)) ?? (await draftFullSnapshot(backup, makeSink));
     const result = await useDraft(drafted);
-    await backup.keeping;
+    await backup.keyFileRenewal;
     return result;
   } catch (error) {
     throw preferAbortReason(error, signal);
@@ -133,7 +133,7 @@ interface Backup {
   readonly parent: Promise<ReadParent>;
   /** Rejects if the clock is wrong or the store is not writable. */
   readonly isSane: Promise<number>;
-  readonly keeping: Promise<unknown>;
+  readonly keyFileRenewal: Promise<unknown>;
   /** The observer, and the values that go into the record. */
   readonly recorded: Observer &
     Pick<
@@ -141,7 +141,7 @@ interface Backup {
       | 'attachments'
       | 'warnings'
       | 'startedAt'
-      | 'isFollowed'
+      | 'verifyChangeLog'
       | 'onGap'
       | 'readClusterRevision'
       | 'clockOffset'
@@ -163,7 +163,7 @@ async function beginBackup(
   signal: AbortSignal,
   toClose: (() => unknown)[],
 ): Promise<Backup> {
-  const { progress, note, stageDone, isFollowed, onGap, now = () => new Date() } = options;
+  const { progress, note, stageDone, verifyChangeLog, onGap, now = () => new Date() } = options;
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
     warnings.push(sentence);
@@ -185,7 +185,7 @@ async function beginBackup(
     // With a revoked key, the snapshot would not be trusted, so stop reading.
     if (error instanceof KlosetStoreError && error.code === 'key.ended') refused.abort(error);
   });
-  const keeping = renewKeyFileCopies(cluster, parent);
+  const keyFileRenewal = renewKeyFileCopies(cluster, parent);
   const client = await timeStage(options, 'connect', connectEtcd({ ...options.connection, signal }));
   toClose.push(() => client.close());
   const recorded = {
@@ -196,13 +196,13 @@ async function beginBackup(
     warnings,
     attachments,
     startedAt,
-    isFollowed,
+    verifyChangeLog,
     onGap,
     clockOffset: isSane,
     readClusterRevision: () => client.linearizableRevision().then(Number, () => undefined),
     signal: options.signal,
   };
-  return { options, idKey, client, cluster, parent, isSane, keeping, recorded, now, signal, toClose };
+  return { options, idKey, client, cluster, parent, isSane, keyFileRenewal, recorded, now, signal, toClose };
 }
 
 /** Drafts an incremental snapshot. Returns undefined if none is wanted or it cannot be verified. */
@@ -243,8 +243,8 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   makeSink: MakeSink<Sink>,
 ): Promise<Drafted<Sink>> {
   const { spoolFolder, proof: scope = 'all' } = options;
-  let asking: PendingHashes | undefined;
-  const taken = await spoolSnapshotStream({
+  let pendingHashes: PendingHashes | undefined;
+  const spooledStream = await spoolSnapshotStream({
     ...recorded,
     client,
     now,
@@ -254,13 +254,13 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     maxBytes: options.spoolBytes,
     makeThreads: createBackupThreads,
     stallTimeoutMs: options.stallTimeoutMs,
-    onRevision: (source, revision, ranked, begun) => {
+    onRevision: (source, revision, ranked, startedAt) => {
       // A second call means that the previous stream failed and another member is being read.
-      asking?.end();
-      asking = new PendingHashes({ client, source, ranked, revision, begun, scope });
+      pendingHashes?.end();
+      pendingHashes = new PendingHashes({ client, source, ranked, revision, begun: startedAt, scope });
     },
   });
-  const { intake, threads, source, ranked, atLeast } = taken;
+  const { intake, threads, source, ranked, atLeast } = spooledStream;
   toClose.push(
     () => threads.close(),
     () => intake.close(),
@@ -276,16 +276,16 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     parent,
     spoolFolder,
     // A follower's extra base snapshots are incremental.
-    isBasis: options.fullEveryMs !== undefined || options.isFollowed === true,
+    isBasis: options.fullEveryMs !== undefined || options.verifyChangeLog === true,
     isNewCluster: options.isNewCluster,
     facts: {
       ...buildSourceFacts(options),
-      time: taken.time,
+      time: spooledStream.time,
       etcd: await withCertificateExpiry(await describeSourceCluster(client, source, ranked), options),
       revisionAtLeast: Number(atLeast ?? 0n),
     },
     prove: async (rows, { revision, compactRevision }) => {
-      const answers = (await asking?.waitForAnswers(compactRevision)) ?? [];
+      const answers = (await pendingHashes?.waitForAnswers(compactRevision)) ?? [];
       const voters = ranked.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
         answers,
@@ -296,7 +296,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
       return verdict;
     },
     opaqueVerdict: (reason, hashes) =>
-      unprovenVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
+      unverifiedVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
   });
   return { ...drafted, cluster, sink };
 }

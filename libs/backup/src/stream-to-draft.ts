@@ -54,16 +54,16 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
   if (!analysis.decoded) return draftOpaque(options, analysis.reason);
 
   const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
-  const proving = timeStage(options, 'prove', options.prove(rows, analysis));
+  const pendingVerdict = timeStage(options, 'prove', options.prove(rows, analysis));
   // Awaited below. If storing fails first, a failure of the verification is irrelevant.
-  proving.catch(() => undefined);
+  pendingVerdict.catch(() => undefined);
   const parent = await timeStage(options, 'parent', chooseParent(options, 'rows'));
   const storingBuckets = storeOtherBuckets(cluster, analysis.others, options.isBasis);
   // A failure to store the rows is reported first.
   storingBuckets.catch(() => undefined);
   const stored = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
   const bucketChunks = await storingBuckets;
-  const verdict = await unlessAborted(proving, signal);
+  const verdict = await unlessAborted(pendingVerdict, signal);
   if (verdict.decodingIsWrong) {
     return draftOpaque(
       options,
@@ -180,12 +180,12 @@ async function chooseParent(
   options: MakeDraftOptions,
   encoding: SnapshotSummary['encoding'],
 ): Promise<ChosenParent> {
-  const { cluster, facts, judgedBefore } = options;
+  const { cluster, facts, isAlreadyCompared } = options;
   const warn = createWarnCallback(options);
   const latest = await (options.parent ?? readParent(cluster, warn));
-  const own: OwnParent =
-    judgedBefore === true
+  const ownParent: OwnParent =
+    isAlreadyCompared === true
       ? latest
       : await chooseParentFromSameCluster(cluster, latest, facts.etcd.clusterId, warn);
-  return { ...selectReusableParentChunks(own, encoding, warn), read: own };
+  return { ...selectReusableParentChunks(ownParent, encoding, warn), read: ownParent };
 }

@@ -41,7 +41,7 @@ export function listChangeLogDamage(
   damaged: ReadonlySet<string>,
 ): ChangeLogDamage[] {
   const { segments, snapshots } = timeline;
-  const found = findHoles(segments, snapshots.map(spanOfSnapshot), isCurrent).map(({ after, to, next }) => {
+  const holes = findHoles(segments, snapshots.map(spanOfSnapshot), isCurrent).map(({ after, to, next }) => {
     const mayHoldPrevious = ({ id }: SkippedObject): boolean =>
       id === next.previous ||
       ((isJoinedId(id) || next.previous === undefined) &&
@@ -52,13 +52,13 @@ export function listChangeLogDamage(
   const ranges = corrupt.length === 0 ? [] : listIntactRanges(timeline, new Set(corrupt.map(({ id }) => id)));
   for (const { to: after } of ranges) {
     const next = corrupt.find((each) => each.after <= after && after < each.to);
-    if (next !== undefined) found.push(describeDamage('corrupt', after, next.to));
+    if (next !== undefined) holes.push(describeDamage('corrupt', after, next.to));
   }
   const newestMs = observedAtMs(findNewestPiece(timeline));
   const last = skipped.findLast(({ id, modified }) => Math.min(+timeOfId(id), +modified) > newestMs);
   if (isCurrent && last !== undefined)
-    found.push(describeDamage(last.reason, highestRevisionOf(timeline), undefined));
-  return found.sort((a, b) => a.after - b.after);
+    holes.push(describeDamage(last.reason, highestRevisionOf(timeline), undefined));
+  return holes.sort((a, b) => a.after - b.after);
 }
 
 function describeDamage(

@@ -7,7 +7,7 @@ import {
   findEndCheckpoint,
   findLatestIntact,
   isObservation,
-  KEEP_FOLLOWED_MS,
+  KEEP_CHANGE_LOG_MS,
   lastRevisionOf,
   lastWriteTime,
   listClusterObjects,
@@ -103,7 +103,7 @@ export async function readChangeLogState(
   const follower = findFollowerLiveness(
     history.segments.length > 0
       ? history.segments
-      : await readNewestSegments(cluster, new Date(Date.now() - KEEP_FOLLOWED_MS), signal),
+      : await readNewestSegments(cluster, new Date(Date.now() - KEEP_CHANGE_LOG_MS), signal),
   );
   return { revision, time, unusable, damage, disagreement, follower };
 }
@@ -132,17 +132,18 @@ export function findTimelineEnd(
   damaged: ReadonlySet<string>,
   isCurrent: boolean,
 ): TimelineEnd {
-  const own = timeline.segments;
-  const { segments, reached, retractedBy } = planReplay(base, Infinity, own, damaged);
+  const timelineSegments = timeline.segments;
+  const { segments, reached, retractedBy } = planReplay(base, Infinity, timelineSegments, damaged);
   const last =
-    segments.at(-1) ?? own.find((each) => each.to === reached && each.after < reached && isObservation(each));
+    segments.at(-1) ??
+    timelineSegments.find((each) => each.to === reached && each.after < reached && isObservation(each));
   const damage = listChangeLogDamage(history, timeline, isCurrent, damaged).filter(
     ({ after }) => after >= reached,
   );
   const findReason = (): string | undefined => {
     if (retractedBy !== undefined) return `the change log after revision ${reached} differs from etcd's data`;
     if (damage.length > 0) return damage[0]!.message;
-    if (own.some((each) => isObservation(each) && each.to > reached))
+    if (timelineSegments.some((each) => isObservation(each) && each.to > reached))
       return `the change log has a gap after revision ${reached}`;
     if (!isCurrent) return undefined;
     return findNewerSegmentsWithoutBase(history, timeline).length > 0
@@ -157,7 +158,9 @@ export function findTimelineEnd(
     unusable: findReason(),
     damage,
     disagreement: describeDisagreement(
-      own.flatMap(({ hashes = [] }) => hashes).filter(({ revision }) => revision > base.revision),
+      timelineSegments
+        .flatMap(({ hashes = [] }) => hashes)
+        .filter(({ revision }) => revision > base.revision),
     ),
   };
 }
@@ -209,11 +212,11 @@ export async function findNewestWriteAfterSnapshot(
 ): Promise<NewestWrite | undefined> {
   const isLive = summary.etcd.clusterId !== undefined;
   const recent = isLive ? await readHistory(cluster, [summary], signal) : undefined;
-  const own = recent && findTimelineEnd(recent, recent.timelines[0]!, summary, new Set(), true);
+  const timelineEnd = recent && findTimelineEnd(recent, recent.timelines[0]!, summary, new Set(), true);
   const toNewestWrite = ({ segments, reached }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
     segments.length === 0 ? undefined : { revision: reached, time: lastWriteTime(segments.at(-1)!) };
-  if (own !== undefined && own.unusable === undefined)
-    return toNewestWrite(planReplay(summary, Infinity, own.segments));
+  if (timelineEnd !== undefined && timelineEnd.unusable === undefined)
+    return toNewestWrite(planReplay(summary, Infinity, timelineEnd.segments));
   const latest = await findLatestIntact(cluster, await listClusterObjects(cluster, signal));
   if (latest?.id !== summary.id)
     return toNewestWrite(planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal)));

@@ -106,8 +106,8 @@ async function state(maxAgeHours: number, more: Partial<StatusOptions> = {}) {
     rpoMs: maxAgeHours * HOUR,
     ...more,
   });
-  const { newest, newestProven, ...rest } = clusters[0]!;
-  return { ...rest, newest: newest?.id, newestProven: newestProven?.id };
+  const { newest, newestVerified, ...rest } = clusters[0]!;
+  return { ...rest, newest: newest?.id, newestVerified: newestVerified?.id };
 }
 
 describe('the state of a cluster', () => {
@@ -117,7 +117,7 @@ describe('the state of a cluster', () => {
     const rotatedAt = new Date(now.getTime() - 10 * HOUR);
     cluster = { ...cluster, ring: ownerRing(addEpoch(bundle, rotatedAt)) };
     expect(await state(4)).toMatchObject({
-      newestProven: before.id,
+      newestVerified: before.id,
       state: 'too-old',
       endedKeys: [made.id],
     });
@@ -129,7 +129,7 @@ describe('the state of a cluster', () => {
     expect(await state(4)).toMatchObject({
       cluster: 'prod',
       newest: newest.id,
-      newestProven: proven.id,
+      newestVerified: proven.id,
       incomplete: [],
       endedKeys: [],
       ageMs: 3 * HOUR,
@@ -155,13 +155,13 @@ describe('the state of a cluster', () => {
     const extra = await put(1, 'proven', 'cluster', { labels: EXTRA_BASE_LABELS });
     expect(await state(2)).toMatchObject({ state: 'ok' });
     await put(3);
-    expect(await state(2)).toMatchObject({ newestProven: extra.id, ageMs: 3 * HOUR, state: 'too-old' });
+    expect(await state(2)).toMatchObject({ newestVerified: extra.id, ageMs: 3 * HOUR, state: 'too-old' });
   });
 
   it('counts an import towards the RPO, without calling it verified', async () => {
     const imported = await put(1, 'unproven', 'file');
     expect(await state(2)).toMatchObject({
-      newestProven: undefined,
+      newestVerified: undefined,
       restorable: { id: imported.id },
       ageMs: HOUR,
       health: { status: 'healthy', summary: 'The last imported backup is 1h 00m old.', warnings: [] },
@@ -225,14 +225,14 @@ describe('the state of a cluster', () => {
     expect(await state(2.5)).toMatchObject({
       state: 'too-old',
       newest: newest.id,
-      newestProven: oldest.id,
+      newestVerified: oldest.id,
       incomplete: [
         { id: newest.id, missing: [newest.chunk] },
         { id: middle.id, missing: [middle.table] },
       ],
     });
     await storage.delete(oldest.chunk);
-    expect(await state(5)).toMatchObject({ state: 'missing', newestProven: undefined });
+    expect(await state(5)).toMatchObject({ state: 'missing', newestVerified: undefined });
   });
 
   it('is unscheduled without an RPO, and unhealthy when the RPO is missed', async () => {

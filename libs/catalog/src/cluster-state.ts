@@ -63,7 +63,7 @@ export interface StatusOptions extends HealthPolicy {
 
 const NOTHING_STORED: StoredEvidence = {
   newest: undefined,
-  newestProven: undefined,
+  newestVerified: undefined,
   restorable: undefined,
   incomplete: [],
   endedKeys: [],
@@ -82,13 +82,17 @@ export async function readStoreStatus(
   options: StatusOptions,
 ): Promise<StoreStatus> {
   const { now, previous } = options;
-  const only = options.cluster && (await resolveClusterName(store, ring, options.cluster));
+  const selectedName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   // This throws for a cluster that the key does not cover, before anything is read.
-  if (only !== undefined) ring.clusterIdOf(only);
-  const named = (await listClusters(store, ring)).filter(({ name }) => only === undefined || name === only);
-  const withChangeLog = named.length === 0 ? undefined : await listClustersWithChangeLog(store);
-  const stored = new Map<string, StoredEvidence>(only === undefined ? [] : [[only, NOTHING_STORED]]);
-  for (const { name, cluster } of named)
+  if (selectedName !== undefined) ring.clusterIdOf(selectedName);
+  const selectedClusters = (await listClusters(store, ring)).filter(
+    ({ name }) => selectedName === undefined || name === selectedName,
+  );
+  const withChangeLog = selectedClusters.length === 0 ? undefined : await listClustersWithChangeLog(store);
+  const stored = new Map<string, StoredEvidence>(
+    selectedName === undefined ? [] : [[selectedName, NOTHING_STORED]],
+  );
+  for (const { name, cluster } of selectedClusters)
     stored.set(name, await readStoredEvidence(cluster, withChangeLog?.has(cluster.id) === true, options));
   const { url } = store.storage;
   const clusters = Array.from(stored, ([name, each]) => toClusterEvidence(name, url, each, options));

@@ -63,16 +63,16 @@ export async function listDeletedKeys(
   const findTime = createWriteTimeLookup(newest.timeline);
   const latest = newest.snapshots.at(-1)!;
   const sources = chooseViewsWithDeletions(newest.timeline, query).reverse();
-  const found = new Map<string, DeletedObject>();
+  const deletedObjects = new Map<string, DeletedObject>();
   const deletedNamespaces = new Set<string | undefined>();
   let searched = 0;
   for (const { snapshot, revision } of sources.slice(0, MAX_VIEWS)) {
-    if (found.size > limit) break;
+    if (deletedObjects.size > limit) break;
     searched++;
     await withView(snapshot, revision, async (view) => {
       const classify = (key: string) => classifyKey(key, view.kubernetes);
       const isCandidate = (key: string): boolean =>
-        !found.has(key) && (routine || classify(key) !== 'routine') && matches(key, view.kubernetes);
+        !deletedObjects.has(key) && (routine || classify(key) !== 'routine') && matches(key, view.kubernetes);
       const deleted =
         (await view.deleted?.((key) => isCandidate(key) || classify(key) === 'namespace', true)) ?? [];
       // The newest deletion comes first, so a namespace precedes the objects that were deleted with it.
@@ -84,7 +84,7 @@ export async function listDeletedKeys(
         if (!routine && category === 'workload' && !deletedNamespaces.has(namespace)) continue;
         const deletedAt = findTime(at)!;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
-        found.set(entry.latin1, {
+        deletedObjects.set(entry.latin1, {
           entry,
           snapshot,
           deletedRevision: at,
@@ -95,17 +95,17 @@ export async function listDeletedKeys(
       }
     });
   }
-  if (found.size > 0) {
+  if (deletedObjects.size > 0) {
     await withView(latest.id, newest.to > latest.revision ? newest.to : undefined, async (view) => {
       for await (const block of view.entries()) {
         for (const { latin1 } of block) {
-          const object = found.get(latin1);
-          if (object !== undefined) found.set(latin1, { ...object, isRecreated: true });
+          const object = deletedObjects.get(latin1);
+          if (object !== undefined) deletedObjects.set(latin1, { ...object, isRecreated: true });
         }
       }
     });
   }
-  const objects = [...found.values()];
+  const objects = [...deletedObjects.values()];
   const items = objects
     .filter(({ isRecreated }) => recreated || !isRecreated)
     .sort((a, b) => b.deletedRevision - a.deletedRevision);

@@ -14,7 +14,7 @@ it('unreadable object locks are reported as expiring once three quarters of thei
   try {
     const { store, ring } = await newStore(storage);
     const lock = {
-      wanted: { mode: 'compliance', days: 40 },
+      requestedTerms: { mode: 'compliance', days: 40 },
       getLock: () => Promise.reject(new StorageError('storage.denied', 'Access is denied.', { advice: '' })),
     } as unknown as NonNullable<Storage['lock']>;
     const cluster = clusterByName({ ...store, storage: { ...storage, lock } }, ring, 'prod');

@@ -31,7 +31,7 @@ export async function findExpiringLock(
   const { storage, created } = cluster.store;
   const { lock } = storage;
   if (lock === undefined || !(await usesLocks(cluster.store))) return undefined;
-  const periodMs = lock.wanted && lock.wanted.days * DAY_MS;
+  const periodMs = lock.requestedTerms && lock.requestedTerms.days * DAY_MS;
   try {
     const { needs = [] } = (await ignoreObjectError(readPlainRecord(cluster, snapshot))) ?? {};
     const names = [
@@ -60,7 +60,8 @@ export async function findExpiringLock(
 export async function usesLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
   try {
     return (
-      lock !== undefined && (lock.wanted !== undefined || (await lock.getLock(STORE_FILE)) !== undefined)
+      lock !== undefined &&
+      (lock.requestedTerms !== undefined || (await lock.getLock(STORE_FILE)) !== undefined)
     );
   } catch (error) {
     if (!isStorageError(error) || error.retryable) throw error;

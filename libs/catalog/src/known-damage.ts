@@ -23,18 +23,18 @@ export async function findKnownDamage(
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const listing = await listClusterObjects(cluster, signal);
-  const noted = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  const notedDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   const snapshots = timelines.flatMap((timeline) => timeline.snapshots.map(({ id }) => id)).sort();
-  const isDamaged = (id: string): Promise<boolean> => isSnapshotDamaged(cluster, listing, noted, id);
+  const isDamaged = (id: string): Promise<boolean> => isSnapshotDamaged(cluster, listing, notedDigests, id);
   const isSuspect =
-    noted.size > 0 ||
+    notedDigests.size > 0 ||
     (await readNewestReports(cluster, listing.markers.report, ['check'])).check?.['sound'] === false ||
     (snapshots.length > 0 && (await isDamaged(snapshots.at(-1)!)));
   const verdicts = isSuspect ? await mapConcurrently(snapshots, READS_AT_ONCE, isDamaged) : [];
   return new Set([
     ...snapshots.filter((_, index) => verdicts[index]),
     ...timelines.flatMap(({ segments }) =>
-      segments.filter(({ digest }) => noted.has(digest)).map(({ id }) => id),
+      segments.filter(({ digest }) => notedDigests.has(digest)).map(({ id }) => id),
     ),
   ]);
 }

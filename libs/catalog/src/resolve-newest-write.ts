@@ -17,13 +17,21 @@ import {
   readRecentHistory,
 } from './current-timeline.ts';
 import { findKnownDamage } from './known-damage.ts';
-import { type Named, type Resolved } from './resolve-restore-point.ts';
+import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
-export async function resolveNewestWrite(named: Named, signal: AbortSignal | undefined): Promise<Resolved> {
-  const { cluster, summary, isLatest } = named;
+export async function resolveNewestWrite(
+  namedSnapshot: NamedSnapshot,
+  signal: AbortSignal | undefined,
+): Promise<Resolved> {
+  const { cluster, summary, isLatest } = namedSnapshot;
   if (!isLatest) {
-    const history = await readRecentHistory(cluster, [summary], () => listWithNamedSnapshot(named), signal);
+    const history = await readRecentHistory(
+      cluster,
+      [summary],
+      () => listWithNamedSnapshot(namedSnapshot),
+      signal,
+    );
     const timeline = history.timelines.find(({ snapshots }) =>
       snapshots.some(({ id }) => id === summary.id),
     )!;
@@ -39,7 +47,7 @@ export async function resolveNewestWrite(named: Named, signal: AbortSignal | und
   let history = await readHistorySinceLatest(cluster, summary, signal);
   let timeline = findCurrentTimeline(history.timelines)!;
   const latest = timeline.snapshots.at(-1)!;
-  if (summary.source === 'cluster') await requireUnambiguousName(named);
+  if (summary.source === 'cluster') await requireUnambiguousName(namedSnapshot);
   if (latest.id !== summary.id || summary.source === 'file')
     await requireUnambiguousName({ cluster, summary: latest });
   const file = findNewerImport(history.timelines, timeline);
@@ -64,7 +72,7 @@ export async function resolveNewestWrite(named: Named, signal: AbortSignal | und
 export async function listWithNamedSnapshot({
   cluster,
   summary,
-}: Named): Promise<readonly SnapshotSummary[]> {
+}: NamedSnapshot): Promise<readonly SnapshotSummary[]> {
   const { intact } = await readSnapshotCatalog(cluster);
   return intact.some(({ id }) => id === summary.id)
     ? intact
@@ -96,7 +104,7 @@ function toRestorePoint(
   { base, revision, time, unusable }: TimelineEnd,
   doubts: readonly string[],
 ): Resolved {
-  const beyond =
+  const unusableChangeWarnings =
     unusable === undefined
       ? []
       : [`newer changes are stored, but cannot be restored from snapshot ${base.id}: ${unusable}`];
@@ -104,6 +112,6 @@ function toRestorePoint(
     snapshot: base.id,
     revision: revision > lastRevisionOf(base) ? revision : undefined,
     at: { revision, written: time, next: undefined },
-    warnings: [...beyond, ...doubts],
+    warnings: [...unusableChangeWarnings, ...doubts],
   };
 }

@@ -55,7 +55,7 @@ type Opened = { readonly store: Store; readonly ring: KeyRing };
 export type Resolved = Omit<RestorePoint, 'cluster'>;
 
 /** The snapshot that the user named, or the latest one. */
-export interface Named {
+export interface NamedSnapshot {
   readonly cluster: Cluster;
   readonly summary: SnapshotSummary;
   readonly isLatest: boolean;
@@ -105,18 +105,20 @@ async function resolveOnce(
     content === undefined
       ? await readNamedSummary(cluster, id, isLatest && isPointInTime)
       : { ...content, warnings: [] };
-  const named = { cluster, summary, isLatest };
-  if (isLatest && !isPointInTime) await requireUnambiguousName(named);
+  const namedSnapshot = { cluster, summary, isLatest };
+  if (isLatest && !isPointInTime) await requireUnambiguousName(namedSnapshot);
   const resolved: Resolved =
     time === 'now'
-      ? await resolveNewestWrite(named, signal)
+      ? await resolveNewestWrite(namedSnapshot, signal)
       : time !== undefined
-        ? await resolveTime(named, time, signal)
+        ? await resolveTime(namedSnapshot, time, signal)
         : revision !== undefined && isLatest
-          ? await resolveRevision(named, revision, signal)
+          ? await resolveRevision(namedSnapshot, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };
   const ofSnapshot =
-    isLatest && isPointInTime ? await listHistoryWarnings(named) : await listSnapshotWarnings(named);
+    isLatest && isPointInTime
+      ? await listHistoryWarnings(namedSnapshot)
+      : await listSnapshotWarnings(namedSnapshot);
   return {
     ...resolved,
     cluster,
@@ -143,13 +145,13 @@ async function readNamedSummary(
 }
 
 /** Warns if another cluster has used the name, and about unreadable records that an imported file keeps from being `latest`. */
-async function listHistoryWarnings({ cluster, summary }: Named): Promise<string[]> {
+async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise<string[]> {
   if (summary.source === 'cluster' && summary.insteadOf === undefined) return listContestWarnings(summary);
   const { intact, unreadable } = await readSnapshotCatalog(cluster);
   const backups = intact.filter(({ source }) => source === 'cluster');
-  const certain = backups.findLast(({ insteadOf }) => insteadOf === undefined);
+  const unambiguousBackup = backups.findLast(({ insteadOf }) => insteadOf === undefined);
   const warnings = unreadable
-    .filter(({ id }) => (certain?.id ?? '') < id && id < summary.id)
+    .filter(({ id }) => (unambiguousBackup?.id ?? '') < id && id < summary.id)
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
   const last = backups.at(-1);
   if (last === undefined || (await findDataLoss(cluster, last)) !== undefined) return warnings;
@@ -171,7 +173,7 @@ function listContestWarnings(summary: SnapshotSummary): string[] {
  *
  * @throws StorageError
  */
-export async function listSnapshotWarnings({ cluster, summary, isLatest }: Named): Promise<string[]> {
+export async function listSnapshotWarnings({ cluster, summary, isLatest }: NamedSnapshot): Promise<string[]> {
   const ambiguity = await findNameAmbiguity({ cluster, summary });
   if (ambiguity !== undefined) return [ambiguity];
   if (!isLatest) return [];

@@ -11,21 +11,21 @@ import {
   highestRevisionOf,
   isImport,
 } from './current-timeline.ts';
-import { type Named, type Resolved } from './resolve-restore-point.ts';
+import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { locateRevision, readRestorePoints, type RevisionLocation } from './restore-point-catalog.ts';
 import { rangeEndTime } from './restore-ranges.ts';
 
 export async function resolveRevision(
-  { cluster, summary }: Named,
+  { cluster, summary }: NamedSnapshot,
   revision: number,
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
   const { ranges, history } = await readRestorePoints(cluster, signal);
   const timeline = findCurrentTimeline(history.timelines)!;
   const latest = timeline.snapshots.at(-1)!;
-  const found = locateRevision(ranges, revision);
-  const current = found.find(({ range }) => range.isCurrentTimeline);
-  const earlier = found.filter((each) => each !== current && !isImport(each.range.timeline));
+  const matches = locateRevision(ranges, revision);
+  const current = matches.find(({ range }) => range.isCurrentTimeline);
+  const earlier = matches.filter((each) => each !== current && !isImport(each.range.timeline));
   const resolved = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
     snapshot: base.id,
     revision,
@@ -33,20 +33,22 @@ export async function resolveRevision(
     warnings,
   });
 
-  const doubted = [summary, latest].find(
+  const ambiguousSnapshot = [summary, latest].find(
     (each) => each.insteadOf !== undefined && (each.source === 'cluster' || each === latest),
   );
-  if (doubted !== undefined) {
+  if (ambiguousSnapshot !== undefined) {
     // A revision that only the history before a data loss has reached is not ambiguous.
-    const certain = found.find(({ range }) =>
-      range.timeline.snapshots.some(({ id }) => id === doubted.insteadOf),
+    const unambiguousMatch = matches.find(({ range }) =>
+      range.timeline.snapshots.some(({ id }) => id === ambiguousSnapshot.insteadOf),
     );
     const rivals = history.timelines.filter(({ snapshots }) =>
-      snapshots.some(({ insteadOf }) => insteadOf === doubted.insteadOf),
+      snapshots.some(({ insteadOf }) => insteadOf === ambiguousSnapshot.insteadOf),
     );
-    if (certain === undefined || rivals.some((each) => highestRevisionOf(each) >= revision))
-      await requireUnambiguousName({ cluster, summary: doubted });
-    return resolved(certain!.base, [(await findNameAmbiguity({ cluster, summary: doubted }))!]);
+    if (unambiguousMatch === undefined || rivals.some((each) => highestRevisionOf(each) >= revision))
+      await requireUnambiguousName({ cluster, summary: ambiguousSnapshot });
+    return resolved(unambiguousMatch!.base, [
+      (await findNameAmbiguity({ cluster, summary: ambiguousSnapshot }))!,
+    ]);
   }
 
   // The current timeline may share its beginning with an earlier one. Its first snapshot records in `linkedRevision` up to which
@@ -85,12 +87,13 @@ export async function resolveRevision(
         ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${isRolledBack ? 'the history before a rollback' : 'another timeline'}`
         : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
       {
-        advice: `Name the snapshot instead of latest: ${formatTimelineChoices(found)}.`,
-        context: { revision, snapshots: found.map(({ base }) => base.id).join(' ') },
+        advice: `Name the snapshot instead of latest: ${formatTimelineChoices(matches)}.`,
+        context: { revision, snapshots: matches.map(({ base }) => base.id).join(' ') },
       },
     );
   }
-  const file = current === undefined ? found.findLast(({ base }) => base.insteadOf === undefined) : undefined;
+  const file =
+    current === undefined ? matches.findLast(({ base }) => base.insteadOf === undefined) : undefined;
   if (file !== undefined)
     return resolved(file.base, [
       `revision ${revision} is taken from the imported file ${file.base.id}. Nothing links that file to the latest snapshot`,

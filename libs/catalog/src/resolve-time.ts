@@ -21,7 +21,7 @@ import { findNewestPiece, isImport, listPieces, readRecentHistory } from './curr
 import { findKnownDamage } from './known-damage.ts';
 import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
 import { listWithNamedSnapshot } from './resolve-newest-write.ts';
-import { type Named, type Resolved } from './resolve-restore-point.ts';
+import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges } from './restore-ranges.ts';
 import { findStateAtTime, type StateAtTime } from './revision-at-time.ts';
 import { refuseTime } from './time-refusals.ts';
@@ -35,12 +35,12 @@ export interface LastKnownState {
 }
 
 export async function resolveTime(
-  named: Named,
+  namedSnapshot: NamedSnapshot,
   time: Date,
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
-  const { cluster, summary, isLatest } = named;
-  const all = await listWithNamedSnapshot(named);
+  const { cluster, summary, isLatest } = namedSnapshot;
+  const all = await listWithNamedSnapshot(namedSnapshot);
   // If the clocks of its host and the store disagreed, a snapshot is certainly earlier only if it is so by both.
   const isCertainBase = (each: SnapshotSummary): boolean =>
     each.source === 'cluster' &&
@@ -63,7 +63,7 @@ export async function resolveTime(
     history = await readHistory(cluster, all, signal);
     damaged = await findKnownDamage(cluster, history.timelines, signal);
   }
-  const last = findLastKnownState(named, history, time, damaged);
+  const last = findLastKnownState(namedSnapshot, history, time, damaged);
   if (isLatest && last !== undefined)
     await requireUnambiguousName({ cluster, summary: last.timeline.snapshots.at(-1)! });
   if (last?.base !== undefined && last.state.isContinued)
@@ -94,7 +94,7 @@ export async function resolveTime(
     return { snapshot: holder!.id, revision: byLease.revision, at: byLease, warnings: [warning] };
   }
   throw await refuseTime({
-    named,
+    named: namedSnapshot,
     time,
     history,
     damaged,
@@ -110,7 +110,7 @@ function isTakenBy(snapshot: SnapshotSummary, time: Date): boolean {
 
 /** Finds the timeline on which the cluster was last seen before a time, and its state then. */
 export function findLastKnownState(
-  { summary, isLatest }: Pick<Named, 'summary' | 'isLatest'>,
+  { summary, isLatest }: Pick<NamedSnapshot, 'summary' | 'isLatest'>,
   { timelines }: StoredHistory,
   time: Date,
   damaged: ReadonlySet<string>,
@@ -122,11 +122,11 @@ export function findLastKnownState(
       return state === undefined ? [] : { timeline, state };
     })
     .sort((a, b) => a.state.seenAtMs - b.state.seenAtMs);
-  const found =
+  const bestCandidate =
     candidates.findLast(({ timeline }) => !isImport(timeline)) ??
     candidates.findLast(({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined);
-  if (found === undefined) return undefined;
-  const { timeline, state } = found;
+  if (bestCandidate === undefined) return undefined;
+  const { timeline, state } = bestCandidate;
   // If only damaged objects have the revision, the restore names them.
   const base =
     chooseBaseSnapshot(listIntactRanges(timeline, damaged), state.revision) ??

@@ -56,15 +56,19 @@ export interface RestorePointCatalog extends SnapshotCatalog {
 export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCatalog> {
   const listing = await listClusterObjects(cluster);
   const { snapshots, unreadable } = await listSnapshots([cluster], 'kept', listing);
-  const counting = snapshots.filter(({ summary, late }) => late !== 'after' && !isBackdatedId(summary.id));
+  const eligibleSnapshots = snapshots.filter(
+    ({ summary, late }) => late !== 'after' && !isBackdatedId(summary.id),
+  );
   const latest = await findLatestIntact(cluster, listing);
   const intact = sortByCreation(
-    counting.filter(({ isIncomplete }) => !isIncomplete).map(({ summary }) => summary),
+    eligibleSnapshots.filter(({ isIncomplete }) => !isIncomplete).map(({ summary }) => summary),
     latest?.id,
   );
-  const incomplete = counting.filter(({ isIncomplete }) => isIncomplete).map(({ summary }) => summary);
+  const incomplete = eligibleSnapshots
+    .filter(({ isIncomplete }) => isIncomplete)
+    .map(({ summary }) => summary);
   return {
-    counting: incomplete.length === 0 ? intact : counting.map(({ summary }) => summary),
+    counting: incomplete.length === 0 ? intact : eligibleSnapshots.map(({ summary }) => summary),
     intact,
     revoked: snapshots.filter(({ late }) => late === 'after').map(({ summary }) => summary.id),
     unreadable,

@@ -22,7 +22,7 @@ export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string
   const ranges: RestoreRange[] = [];
   const snapshots = timeline.snapshots.filter(({ id }) => !damaged.has(id));
   for (const [index, snapshot] of snapshots.entries()) {
-    const own = revisionRange(snapshot);
+    const snapshotRange = revisionRange(snapshot);
     const { segments, reached } = planReplay(
       snapshot,
       snapshots[index + 1]?.revision ?? Infinity,
@@ -30,7 +30,7 @@ export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string
       damaged,
     );
     let range: RestoreRange = {
-      from: own.from,
+      from: snapshotRange.from,
       to: reached,
       changeLogUntil: segments.length === 0 ? undefined : lastWriteTime(segments.at(-1)!),
       timeline,

@@ -46,10 +46,10 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
 export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | undefined {
   const timeMs = time.getTime();
   const segments = timeline.segments.filter(isObservation);
-  const known = lastCertainRevisionAt(timeline, segments, timeMs);
-  if (known === undefined) return undefined;
-  const [revision, writtenMs] = known;
-  const following = findSegment(segments, revision + 1);
+  const certainRevision = lastCertainRevisionAt(timeline, segments, timeMs);
+  if (certainRevision === undefined) return undefined;
+  const [revision, writtenMs] = certainRevision;
+  const nextSegment = findSegment(segments, revision + 1);
   const laterSegments = segments.filter(({ after, to, upToDateAt = 0, clockError = 0 }) =>
     to === revision ? upToDateAt - clockError >= timeMs : after <= revision && revision < to,
   );
@@ -66,15 +66,16 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
   const seenAtMs = [...timeline.snapshots, ...segments]
     .map(observedAtMs)
     .reduce((most, each) => (each <= timeMs ? Math.max(most, each) : most), 0);
-  const possible = lastPossibleRevisionAt(segments, revision, timeMs);
+  const possibleRevision = lastPossibleRevisionAt(segments, revision, timeMs);
   const nextMs =
-    following &&
-    (decodeWriteTimes(following.writeTimes).find(([later]) => later > revision)?.[1] ?? following.receivedMs);
+    nextSegment &&
+    (decodeWriteTimes(nextSegment.writeTimes).find(([later]) => later > revision)?.[1] ??
+      nextSegment.receivedMs);
   return {
     revision,
     written: new Date(writtenMs),
     next: nextMs === undefined ? undefined : new Date(nextMs),
-    uncertainUpTo: possible > revision ? possible : undefined,
+    uncertainUpTo: possibleRevision > revision ? possibleRevision : undefined,
     seenAtMs: wasWatched ? timeMs : seenAtMs,
     isContinued: laterSegments.length > 0 || isUnchanged || writtenMs === timeMs,
   };
@@ -83,27 +84,27 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
 /** The highest revision that may have been written by a time, starting from one that certainly was. */
 function lastPossibleRevisionAt(
   segments: readonly SegmentOutline[],
-  certain: number,
+  certainRevision: number,
   timeMs: number,
 ): number {
-  let possible = certain;
+  let possibleRevision = certainRevision;
   for (
-    let segment = findSegment(segments, possible + 1);
+    let segment = findSegment(segments, possibleRevision + 1);
     segment !== undefined;
-    segment = findSegment(segments, possible + 1)
+    segment = findSegment(segments, possibleRevision + 1)
   ) {
     const { writeTimes, notBefore = -Infinity, clockError = 0, timeline } = segment;
     // For revisions that the follower received late, it knows at most when it lost contact.
-    if (writeTimes === '' && notBefore - clockError >= timeMs) return possible;
+    if (writeTimes === '' && notBefore - clockError >= timeMs) return possibleRevision;
     for (const [revision, atMs] of decodeWriteTimes(writeTimes)) {
-      if (revision <= possible) continue;
-      const isCoarse = revision > possible + 1 || timeline === undefined;
-      if (atMs - clockError - (isCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs) return possible;
-      possible = revision;
+      if (revision <= possibleRevision) continue;
+      const isCoarse = revision > possibleRevision + 1 || timeline === undefined;
+      if (atMs - clockError - (isCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs) return possibleRevision;
+      possibleRevision = revision;
     }
-    possible = segment.to;
+    possibleRevision = segment.to;
   }
-  return possible;
+  return possibleRevision;
 }
 
 /** The highest revision that had certainly been written by a time. */
@@ -139,6 +140,6 @@ function lastCertainRevisionAt(
 
 /** A segment that holds a revision; one with write times if there is a choice. */
 function findSegment(segments: readonly SegmentOutline[], revision: number): SegmentOutline | undefined {
-  const holding = segments.filter(({ after, to }) => after < revision && revision <= to);
-  return holding.find(({ writeTimes }) => writeTimes !== '') ?? holding[0];
+  const containingSegments = segments.filter(({ after, to }) => after < revision && revision <= to);
+  return containingSegments.find(({ writeTimes }) => writeTimes !== '') ?? containingSegments[0];
 }

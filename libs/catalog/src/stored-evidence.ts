@@ -48,7 +48,7 @@ export interface StoredEvidence {
   /** The snapshot that `latest` means. */
   readonly newest: SnapshotSummary | undefined;
   /** The newest verified snapshot whose objects all exist. Only a check shows whether they are intact. */
-  readonly newestProven: SnapshotSummary | undefined;
+  readonly newestVerified: SnapshotSummary | undefined;
   /** The same for the snapshots that count towards the RPO, which include imports. An extra base snapshot counts only if no other does. */
   readonly restorable: SnapshotSummary | undefined;
   /** Newer verified snapshots that cannot be restored, newest first. */
@@ -108,7 +108,7 @@ export async function readStoredEvidence(
     unreadable,
     lastDrill: drill !== undefined && isDrillReport(drill) ? drill : undefined,
     lastCheck: check && { time: check.time, sound: check['sound'] === true },
-    ...(await readChangeLogEvidence(cluster, hasChangeLog ? newest : undefined, complete.newestProven, [
+    ...(await readChangeLogEvidence(cluster, hasChangeLog ? newest : undefined, complete.newestVerified, [
       check,
       drill,
     ])),
@@ -155,14 +155,14 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
   const now = new Date();
   const listing = await listClusterObjects(cluster);
   const latest = await findLatestIntact(cluster, listing);
-  const found = {
+  const commonFacts = {
     latest: latest?.id,
     forgotten: [...(await readForgottenIds(cluster, listing))],
     expiringLock: latest && (await findExpiringLock(cluster, listing, latest.id, now)),
   };
   const summary =
     latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
-  if (summary === undefined) return found;
+  if (summary === undefined) return commonFacts;
   const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
   const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
     cluster,
@@ -172,7 +172,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
   );
   const { follower } = changeLog ?? {};
   return {
-    ...found,
+    ...commonFacts,
     silentFollower:
       follower?.nextRecordBy !== undefined && follower.nextRecordBy < now
         ? toOptionalFollower(follower)
@@ -237,7 +237,7 @@ async function findNewestRestorable(
   cluster: Cluster,
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
-): Promise<Pick<StoredEvidence, 'newestProven' | 'restorable' | 'incomplete'>> {
+): Promise<Pick<StoredEvidence, 'newestVerified' | 'restorable' | 'incomplete'>> {
   const incomplete: IncompleteSnapshot[] = [];
   let restorable: SnapshotSummary | undefined;
   for (const summary of oldestFirst.toReversed()) {
@@ -246,7 +246,7 @@ async function findNewestRestorable(
     const missing = await listMissingObjects(cluster, listing, summary.id);
     if (missing.length === 0) restorable ??= summary;
     else if (restorable === undefined) incomplete.push({ id: summary.id, missing });
-    if (missing.length === 0 && isVerified) return { newestProven: summary, restorable, incomplete };
+    if (missing.length === 0 && isVerified) return { newestVerified: summary, restorable, incomplete };
   }
-  return { newestProven: undefined, restorable, incomplete };
+  return { newestVerified: undefined, restorable, incomplete };
 }

@@ -10,12 +10,12 @@ import {
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline } from './current-timeline.ts';
-import { type Named } from './resolve-restore-point.ts';
+import { type NamedSnapshot } from './resolve-restore-point.ts';
 import { type LastKnownState } from './resolve-time.ts';
 import { chooseBaseSnapshot, listIntactRanges } from './restore-ranges.ts';
 
 interface UnresolvedTime {
-  readonly named: Named;
+  readonly named: NamedSnapshot;
   readonly time: Date;
   readonly history: StoredHistory;
   readonly damaged: ReadonlySet<string>;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { putRetraction } from '@etcd-kloset/kloset';
-import { type Chain, ChainKeeper, type FollowerState } from './chain-keeper.ts';
+import { type Chain, ChainManager, type FollowerState } from './chain-manager.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
 import { EndedLeases } from './ended-leases.ts';
 import { HashRecorder } from './hash-recorder.ts';
@@ -19,7 +19,7 @@ const MAX_REPORT_AGE_MS = 2500;
 export class ClusterWatcher {
   readonly #options: FollowOptions;
   readonly #state: FollowerState;
-  readonly #chains: ChainKeeper;
+  readonly #chains: ChainManager;
   #hashes: { readonly chain: Chain; readonly recorder: HashRecorder } | undefined;
   #connection = new AbortController();
   #isDisconnected = false;
@@ -29,7 +29,7 @@ export class ClusterWatcher {
   constructor(options: FollowOptions, state: FollowerState, fail: (error: unknown) => void) {
     this.#options = options;
     this.#state = state;
-    this.#chains = new ChainKeeper(options, state, fail);
+    this.#chains = new ChainManager(options, state, fail);
   }
 
   /** Ends the watch, so that etcd is compared with the store again. */
@@ -43,8 +43,8 @@ export class ClusterWatcher {
     for (;;) {
       this.#connection = new AbortController();
       try {
-        const given = typeof connection === 'function' ? await connection() : connection;
-        const client = await connectEtcd({ ...given, windowBytes: WINDOW_BYTES, signal });
+        const connectionOptions = typeof connection === 'function' ? await connection() : connection;
+        const client = await connectEtcd({ ...connectionOptions, windowBytes: WINDOW_BYTES, signal });
         const contact = new ContactMonitor(this.#state.clock);
         try {
           await this.#watch(client, await chains.open(client), contact);

@@ -83,13 +83,14 @@ export async function detectTimeline(
 async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Promise<number | undefined> {
   if (end.etcdCluster !== observed.etcd.clusterId || (await hasRevisionFallen(end, observed)))
     return undefined;
-  const found = findCheckpoints(
+  const observedCheckpoints = findCheckpoints(
     observed.rows,
     observed.compactRevision,
     new Set([...end.checkpoints.keys(), end.revision]),
   );
-  const tail = compareCheckpoints(end.checkpoints, found);
-  const lastHash = end.lastRow?.epoch === observed.epoch ? found.get(end.revision)?.hash : undefined;
+  const tail = compareCheckpoints(end.checkpoints, observedCheckpoints);
+  const lastHash =
+    end.lastRow?.epoch === observed.epoch ? observedCheckpoints.get(end.revision)?.hash : undefined;
   const isSameTimeline = (end.snapshot.etcd.timeline ?? end.timeline) === end.timeline;
   const overlap = observed.rows && isSameTimeline ? await observed.compareRows(end.snapshot) : undefined;
   if (
@@ -143,7 +144,7 @@ export function findCheckpoints(
   compactRevision: number,
   revisions: ReadonlySet<number>,
 ): ReadonlyMap<number, Checkpoint & { readonly hash: string }> {
-  const found = new Map<number, { crcs: number[]; hash: string }>();
+  const checksumsByRevision = new Map<number, { crcs: number[]; hash: string }>();
   const lowest = [...revisions].reduce((least, each) => Math.min(least, each), Infinity);
   for (const { f64, u32, bytes, count } of rows?.batches() ?? []) {
     if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < lowest) continue;
@@ -151,12 +152,15 @@ export function findCheckpoints(
       const [revision, at] = [f64[row * ROW_F64 + MAIN]!, row * ROW_U32];
       if (revision < lowest || !revisions.has(revision)) continue;
       if (u32[at + SUB] === 0)
-        found.set(revision, { crcs: [], hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) });
-      found.get(revision)?.crcs.push(u32[at + CRC]!);
+        checksumsByRevision.set(revision, {
+          crcs: [],
+          hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16),
+        });
+      checksumsByRevision.get(revision)?.crcs.push(u32[at + CRC]!);
     }
   }
   return new Map(
-    Array.from(found, ([revision, { crcs, hash }]) => [
+    Array.from(checksumsByRevision, ([revision, { crcs, hash }]) => [
       revision,
       { ...createCheckpoint(crcs, revision > compactRevision), hash },
     ]),

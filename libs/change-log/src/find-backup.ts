@@ -58,8 +58,8 @@ export async function findFirstSummary(
   signal: AbortSignal | undefined,
 ): Promise<SnapshotSummary | undefined> {
   for (const id of ids.slice(0, MAX_SNAPSHOTS_READ)) {
-    const found = await ignoreObjectError(readSummary(cluster, id), signal);
-    if (found !== undefined && matches(found)) return found;
+    const candidate = await ignoreObjectError(readSummary(cluster, id), signal);
+    if (candidate !== undefined && matches(candidate)) return candidate;
   }
   return undefined;
 }

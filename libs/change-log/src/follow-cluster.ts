@@ -16,7 +16,7 @@ import {
   SegmentWriter,
 } from '@etcd-kloset/kloset';
 import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
-import { type FollowerState } from './chain-keeper.ts';
+import { type FollowerState } from './chain-manager.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
 import { ExtraBaseSnapshots } from './extra-base-snapshots.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
@@ -44,12 +44,12 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   const fail = (error: unknown): void => {
     if (!signal.aborted) failed.abort(error);
   };
-  const watching = { ...options, signal: AbortSignal.any([signal, failed.signal]) };
-  const extraBases = new ExtraBaseSnapshots(watching, fail);
+  const watchOptions = { ...options, signal: AbortSignal.any([signal, failed.signal]) };
+  const extraBases = new ExtraBaseSnapshots(watchOptions, fail);
   const storing = storeSegments({ pending, times, clock }, extraBases, ended.signal, options).catch(
     (error: unknown) => failed.abort(error),
   );
-  const watcher = new ClusterWatcher(watching, { pending, times, clock }, fail);
+  const watcher = new ClusterWatcher(watchOptions, { pending, times, clock }, fail);
   // If the machine was reverted together with etcd, the watch is still open, but the store holds a future that no longer exists.
   clock.onJump = (lastCertainMs) => {
     pending.withdrawTimes(lastCertainMs);
@@ -80,7 +80,7 @@ async function storeSegments(
     limitConcurrency,
   }: FollowOptions,
 ): Promise<void> {
-  const begun = new Date();
+  const startTime = new Date();
   let [checkedAt, notedAt] = [Date.now(), Date.now()];
   let isUnavailable = false;
   let stored: number | undefined;
@@ -109,7 +109,11 @@ async function storeSegments(
       if (description.timeline !== undefined) {
         const { rows, receivedAt } = next;
         if (Date.now() - checkedAt > STORE_CHECK_MS) {
-          await recheckEpochBeforeCommit(cluster, { begun, now: new Date(), warn: (each) => warn?.(each) });
+          await recheckEpochBeforeCommit(cluster, {
+            begun: startTime,
+            now: new Date(),
+            warn: (each) => warn?.(each),
+          });
           checkedAt = Date.now();
         }
         next.chain.previous = await writer.put(cluster, { description, rows }, receivedAt);

@@ -37,8 +37,8 @@ export class KeyVersions {
     this.#slots.put(low, high, fields.version, revision);
     if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.withDoubledSize();
     if (!isKnown || seenAt === 0) return undefined;
-    const follows = fields.version === 0 ? seen > 0 : fields.version === seen + 1;
-    return follows ? undefined : seenAt;
+    const isNextVersion = fields.version === 0 ? seen > 0 : fields.version === seen + 1;
+    return isNextVersion ? undefined : seenAt;
   }
 }
 

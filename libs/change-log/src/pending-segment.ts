@@ -131,7 +131,7 @@ export class PendingSegment {
    * @param prefixes the key prefixes of the API servers. Those that the segment reveals are added.
    */
   async buildHeader(prefixes = [...KNOWN_PREFIXES]): Promise<SegmentDescription> {
-    const timely = this.revisions
+    const timelyArrivals = this.revisions
       .filter(({ isLate }) => !isLate)
       .map(({ revision, atMs }): WriteTime => [revision, atMs]);
     const clockError = this.revisions.reduce((most, { clockErrorMs = 0 }) => Math.max(most, clockErrorMs), 0);
@@ -144,8 +144,11 @@ export class PendingSegment {
       timeline: await this.timeline,
       after: this.from.revision,
       to: this.endPosition.revision,
-      times: keepLastPerInterval(timely, 1000).map(([revision, atMs]) => [revision, Math.floor(atMs / 1000)]),
-      writeTimes: encodeWriteTimes(timely),
+      times: keepLastPerInterval(timelyArrivals, 1000).map(([revision, atMs]) => [
+        revision,
+        Math.floor(atMs / 1000),
+      ]),
+      writeTimes: encodeWriteTimes(timelyArrivals),
       notBefore: this.revisions[0]?.notBeforeMs,
       clockError: clockError === 0 ? undefined : Math.ceil(clockError),
       before: this.before?.firstRow,

@@ -57,7 +57,7 @@ export async function replayChangeLog(
 ): Promise<ReplayedState> {
   const { summary, map } = snapshot;
   const cluster =
-    maxHeldBytes > 0 && snapshot.whole === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
+    maxHeldBytes > 0 && snapshot.original === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
   const candidates = segments ?? (await readSegmentsAfter(cluster, summary, signal));
   const last = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
   const unusable = new Set<string>();
@@ -66,38 +66,38 @@ export async function replayChangeLog(
     const plan = planReplay(summary, revision, candidates, unusable);
     if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan, corrupt);
     const from = { revision: Math.max(1, summary.revision), crc: last?.crc };
-    const found = new ReplayedChunks(cluster, from, revision, maxHeldBytes);
-    const known = unusable.size;
+    const replayedChunks = new ReplayedChunks(cluster, from, revision, maxHeldBytes);
+    const previousUnusableCount = unusable.size;
     for await (const { head, rows, chunk } of decryptSegments(
       cluster,
       plan.segments,
-      snapshot.held,
+      snapshot.decodedChunks,
       signal,
     )) {
       if (rows === undefined) corrupt.push(head);
-      const isUnbroken = unusable.size === known;
-      if (rows === undefined || (isUnbroken && !found.add(head, rows, chunk))) unusable.add(head.id);
+      const isUnbroken = unusable.size === previousUnusableCount;
+      if (rows === undefined || (isUnbroken && !replayedChunks.add(head, rows, chunk))) unusable.add(head.id);
     }
-    if (unusable.size > known) continue;
-    found.buildTable();
+    if (unusable.size > previousUnusableCount) continue;
+    replayedChunks.buildTable();
     const state = {
       ...snapshot,
-      cluster: { ...cluster, store: { ...cluster.store, storage: found.storage() } },
+      cluster: { ...cluster, store: { ...cluster.store, storage: replayedChunks.storage() } },
       summary: {
         ...summary,
         // A bumped revision leaves revision numbers without any row.
-        revision: Math.max(summary.revision, found.last),
+        revision: Math.max(summary.revision, replayedChunks.last),
         lastRowCrc: undefined,
         laterRowsCrc: undefined,
-        rows: { ...summary.rows, total: summary.rows.total + found.rows },
+        rows: { ...summary.rows, total: summary.rows.total + replayedChunks.rows },
       },
       map: {
         ...map,
-        tables: [...map.tables, ...found.tables],
-        rowChunks: [...map.rowChunks, ...found.chunks],
+        tables: [...map.tables, ...replayedChunks.tables],
+        rowChunks: [...map.rowChunks, ...replayedChunks.chunks],
       },
-      whole: { summary, map },
-      held: new Map([...(snapshot.held ?? []), ...found.held]),
+      original: { summary, map },
+      decodedChunks: new Map([...(snapshot.decodedChunks ?? []), ...replayedChunks.decodedChunks]),
     };
     return { state, replayed: plan.segments };
   }
@@ -115,7 +115,7 @@ interface DecryptedSegment {
 async function* decryptSegments(
   cluster: Cluster,
   path: readonly SegmentOutline[],
-  held: OpenedSnapshot['held'],
+  decodedChunks: OpenedSnapshot['decodedChunks'],
   signal: AbortSignal | undefined,
 ): AsyncGenerator<DecryptedSegment> {
   const { ring, id } = cluster;
@@ -130,7 +130,7 @@ async function* decryptSegments(
     return { head, rows: decodeRowsPayload(index, values), chunk };
   };
   // A replay that continues an earlier one starts in the last segment of that one.
-  const first = path[0] && held?.get(path[0].digest);
+  const first = path[0] && decodedChunks?.get(path[0].digest);
   if (first !== undefined) yield { head: path[0]!, rows: first };
   const opening: Promise<DecryptedSegment>[] = [];
   for await (const { head, chunk } of readRowsOfSegments(
@@ -167,7 +167,7 @@ class ReplayedChunks {
   readonly #untabled: { readonly section: TableSection; readonly chunk: RowChunk }[] = [];
   readonly chunks: RowChunk[] = [];
   readonly tables: { readonly digest: string; readonly size: number }[] = [];
-  readonly held = new Map<string, DecodedRows>();
+  readonly decodedChunks = new Map<string, DecodedRows>();
   /** How many more bytes of decoded rows may stay in memory. */
   #bytesLeft: number;
   #encryptedBytesLeft: number;
@@ -201,24 +201,24 @@ class ReplayedChunks {
     this.#reached = { revision: to, crc: crcAt(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
     const { columns: _columns, ...described } = section;
-    const [use] = createEmptyLiveRowTrackers([
+    const [tracker] = createEmptyLiveRowTrackers([
       { ...described, table: '', section: this.#untabled.length, live: undefined },
     ]);
     for (let row = 0; row < columns.count; row++) {
       const revision = columns.main[row]!;
       // Segments can overlap, so rows that an earlier segment supplied are skipped.
       if (revision <= reached.revision || revision > Math.min(to, this.#until)) continue;
-      markLive(use!, row, 0);
+      markLive(tracker!, row, 0);
       this.last = revision;
     }
-    if (use!.rows === 0) return true;
-    this.rows += use!.rows;
-    this.#untabled.push({ section, chunk: withLiveMap(use!) });
+    if (tracker!.rows === 0) return true;
+    this.rows += tracker!.rows;
+    this.#untabled.push({ section, chunk: withLiveMap(tracker!) });
     if (this.#untabled.length === SEGMENTS_PER_TABLE) this.buildTable();
     const name = chunkName(this.#cluster.id, digest);
     this.#segments.set(name, segment);
     this.#bytesLeft -= section.plainBytes;
-    if (this.#bytesLeft >= 0) this.held.set(digest, rows);
+    if (this.#bytesLeft >= 0) this.decodedChunks.set(digest, rows);
     else if (encrypted !== undefined && (this.#encryptedBytesLeft -= encrypted.length) >= 0)
       this.#objects.set(name, encrypted);
     return true;

@@ -39,9 +39,14 @@ export async function findResumePoint(
   etcdCluster: string,
   warn: (sentence: string) => void,
 ): Promise<ResumePoint | undefined> {
-  const begun = new Date();
+  const startTime = new Date();
   const listing = await listClusterObjects(cluster);
-  await requireCurrentEpoch(cluster, { epochs: listing.markers.epoch, begun, now: new Date(), warn });
+  await requireCurrentEpoch(cluster, {
+    epochs: listing.markers.epoch,
+    begun: startTime,
+    now: new Date(),
+    warn,
+  });
   const latest = await findLatestIntact(cluster, listing);
   const snapshot =
     latest && (await ignoreObjectError(resolveSnapshot({ ...latest, cluster, markers: listing.markers })));
@@ -82,20 +87,20 @@ export async function readLatestHistoryEnd(
   cluster: Cluster,
   etcdCluster: string,
 ): Promise<HistoryEnd | undefined> {
-  const begun = new Date();
+  const startTime = new Date();
   const listing = await listClusterObjects(cluster);
   await requireCurrentEpoch(cluster, {
     epochs: listing.markers.epoch,
-    begun,
+    begun: startTime,
     now: new Date(),
     warn: () => undefined,
   });
   const latest = await findLatestIntact(cluster, listing);
   const summary =
     latest && (latest.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latest.id))));
-  const own =
+  const ownBackup =
     summary?.etcd.clusterId === etcdCluster
       ? summary
       : await findLastBackup(cluster, listing.snapshots, etcdCluster);
-  return own && readHistoryEnd(cluster, own, listing.snapshots, undefined);
+  return ownBackup && readHistoryEnd(cluster, ownBackup, listing.snapshots, undefined);
 }

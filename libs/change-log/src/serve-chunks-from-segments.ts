@@ -9,32 +9,32 @@ import { type Storage, wrapStorage } from '@etcd-kloset/storage';
  * @param inMemory objects that are served without a request, by name
  */
 export function withSegmentChunks(
-  of: Cluster,
+  originalCluster: Cluster,
   segments: ReadonlyMap<string, SegmentOutline>,
   inMemory: ReadonlyMap<string, Uint8Array> = new Map(),
 ): Storage {
-  const { storage } = of.store;
+  const { storage } = originalCluster.store;
   const { url, capabilities, versions } = storage;
   const close = (): Promise<void> => storage.close();
   // The reader of a chunk has already reserved memory under the store's URL. Reading the segment uses another
   // URL, so that it does not wait for that same reservation.
-  const beside = wrapStorage(
+  const overlayStorage = wrapStorage(
     () => ({ url: `${url}#followed`, capabilities, versions }),
     (_operation, options, send) => send(storage, options),
-    { list: (...which) => storage.list(...which), close },
+    { list: (...args) => storage.list(...args), close },
   );
-  const cluster = { ...of, store: { ...of.store, storage: beside } };
+  const cluster = { ...originalCluster, store: { ...originalCluster.store, storage: overlayStorage } };
   return wrapStorage(
     () => storage,
     (_operation, options, send) => send(storage, options),
     {
       async get(name, range, options) {
         const segment = segments.get(name);
-        const found =
+        const objectBytes =
           inMemory.get(name) ?? (segment && (await readSegmentRows(cluster, segment, options?.signal)));
-        if (found === undefined) return storage.get(name, range, options);
-        const { offset, length } = range ?? { offset: 0, length: found.length };
-        return Buffer.from(found.subarray(offset, offset + length));
+        if (objectBytes === undefined) return storage.get(name, range, options);
+        const { offset, length } = range ?? { offset: 0, length: objectBytes.length };
+        return Buffer.from(objectBytes.subarray(offset, offset + length));
       },
       async *list(prefix, options) {
         yield* storage.list(prefix, options);

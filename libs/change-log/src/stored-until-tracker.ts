@@ -30,8 +30,8 @@ export class StoredTimes {
     const beginning = ++this.#beginning;
     this.#stored = undefined;
     this.#observed = [];
-    void hasBase.then((is) => {
-      if (is && beginning === this.#beginning) this.recordStoredRevision(revision);
+    void hasBase.then((baseExists) => {
+      if (baseExists && beginning === this.#beginning) this.recordStoredRevision(revision);
     });
   }
 
@@ -51,9 +51,9 @@ export class StoredTimes {
   #reportIfComplete(): void {
     const revision = this.#stored;
     if (revision === undefined) return;
-    const reached = this.#observed.findLast((asked) => asked.revision <= revision);
-    if (reached === undefined) return;
-    this.#observed = this.#observed.filter((asked) => asked.revision > revision);
-    this.#report?.({ time: reached.time, revision });
+    const lastStoredObservation = this.#observed.findLast((observation) => observation.revision <= revision);
+    if (lastStoredObservation === undefined) return;
+    this.#observed = this.#observed.filter((observation) => observation.revision > revision);
+    this.#report?.({ time: lastStoredObservation.time, revision });
   }
 }

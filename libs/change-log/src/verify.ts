@@ -56,15 +56,15 @@ export async function verifyReplayAgainstRecordedHashes(
   signal?: AbortSignal,
   visit?: KeyRowVisitor,
 ): Promise<Verification> {
-  const base = (state.whole ?? state).summary;
+  const base = (state.original ?? state).summary;
   const { revision } = state.summary;
   const hashes = selectRecomputableHashes(base, segments);
   const before = hashes.findLast((each) => each.revision <= revision)?.revision;
-  const known = before ?? (base.proof === 'proven' ? base.revision : undefined);
+  const verifiedRevision = before ?? (base.proof === 'proven' ? base.revision : undefined);
   const after =
-    known === undefined || known === revision
+    verifiedRevision === undefined || verifiedRevision === revision
       ? undefined
-      : hashes.find((each) => each.revision > revision && each.compactRevision <= known)?.revision;
+      : hashes.find((each) => each.revision > revision && each.compactRevision <= verifiedRevision)?.revision;
   const extended = after === undefined ? undefined : await replayIfPossible(state, after, segments, signal);
   const surroundingHashes = hashes.filter(
     (each) => each.revision === before || (extended !== undefined && each.revision === after),
@@ -78,7 +78,7 @@ export async function verifyReplayAgainstRecordedHashes(
     });
   const result = await compareHashes(extended ?? state, base, surroundingHashes, signal, visitOwnRows);
   if (result.status === 'mismatch') return result;
-  const verifiedUpTo = extended === undefined ? known : revision;
+  const verifiedUpTo = extended === undefined ? verifiedRevision : revision;
   return { status: verifiedUpTo === revision ? 'verified' : 'unverified', verifiedUpTo };
 }
 
@@ -168,7 +168,7 @@ async function compareHashes(
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
     for (const [revision, answers] of Map.groupBy(hashes, (each) => each.revision)) {
-      const ours = await runWithYields(
+      const computedHashes = await runWithYields(
         hashKVInSteps(
           rows,
           revision,
@@ -177,7 +177,7 @@ async function compareHashes(
         signal,
       );
       const differing = answers
-        .filter(({ hash }, index) => hash !== ours[index])
+        .filter(({ hash }, index) => hash !== computedHashes[index])
         .flatMap(({ members }) => members);
       if (differing.length > 0) {
         const reason = `the change log does not match the hash of etcd member ${differing.join(', ')} at revision ${revision}`;

@@ -289,8 +289,8 @@ async function verifyChangeLogAfter(
 const LOG_BYTES = 128_000_000;
 
 /** Drops the proof for another revision, because the members verified only the state that was backed up. */
-function summaryWithoutInapplicableProof({ summary, whole }: OpenedSnapshot): SnapshotSummary {
-  return whole === undefined
+function summaryWithoutInapplicableProof({ summary, original }: OpenedSnapshot): SnapshotSummary {
+  return original === undefined
     ? summary
     : { ...summary, hashKV: [], proof: 'unproven', proofReason: undefined };
 }
@@ -304,12 +304,12 @@ const HISTORY_BYTES = 256 * 1024 * 1024;
  * `HISTORY_BYTES`.
  */
 function databaseBytes(snapshot: OpenedSnapshot): number {
-  const { summary, map, whole = snapshot } = snapshot;
+  const { summary, map, original = snapshot } = snapshot;
   if (summary.encoding === 'opaque') return summary.stream.bytes;
   const snapshotBytes = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
   // The chunks from the change log follow the snapshot's own.
   const changeLogBytes = map.rowChunks
-    .slice(whole.map.rowChunks.length)
+    .slice(original.map.rowChunks.length)
     .reduce((sum, { plainBytes }) => sum + plainBytes, 0);
   return (
     snapshotBytes +

@@ -380,7 +380,7 @@ export {
   surveyLocks,
   testLockEnforcement,
 } from './locks/object-locks.ts';
-export { KEEP_FOLLOWED_MS } from './prune/prune-change-log.ts';
+export { KEEP_CHANGE_LOG_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
 export { deferMarkersIfFull } from './markers/deferred-markers.ts';
 export { prune } from './prune/prune.ts';

@@ -10,7 +10,7 @@ import {
   listHeaderIndexes,
   segmentIdOf,
   selectCurrentIndexes,
-  KEEP_FOLLOWED_MS,
+  KEEP_CHANGE_LOG_MS,
   KlosetStoreError,
   type ListedSegment,
   listSegmentObjects,
@@ -77,12 +77,12 @@ export async function copyChangeLog(
   const done: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
   const ignored: ListedSegment[] = [];
   const corrupt: ListedSegment[] = [];
-  let wanted: readonly ListedSegment[] = [];
+  let neededObjects: readonly ListedSegment[] = [];
   let epochs: Awaited<ReturnType<typeof readEpochStarts>> = [];
   // Bypass the cache, because this process will not read the copied objects again.
   const source = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
   const target = { store: abortableStore(to, signal), id: cluster };
-  const carried: ListedSegment[] = [];
+  const copiedObjects: ListedSegment[] = [];
   const copyObject = async (object: ListedSegment): Promise<void> => {
     const { id, size } = object;
     try {
@@ -99,7 +99,7 @@ export async function copyChangeLog(
       done.isIncomplete = true;
       return void corrupt.push(object);
     }
-    carried.push(object);
+    copiedObjects.push(object);
     done.objects++;
     done.bytes += size;
     if (!dryRun) onCopied?.(size);
@@ -107,26 +107,26 @@ export async function copyChangeLog(
   try {
     const since = await findChangeLogCopyStart(from.storage, snapshots);
     if (since === undefined) return done;
-    wanted = (await listSegmentObjects(source)).filter(
+    neededObjects = (await listSegmentObjects(source)).filter(
       ({ id, modified }) => +modified > since.modified && +timeOfId(id) >= since.id,
     );
-    if (wanted.length === 0) return done;
+    if (neededObjects.length === 0) return done;
     const targetSegments = await listSegmentObjects(target);
     const names = new Set(targetSegments.flatMap(({ id }) => [id, segmentIdOf(id)]));
-    const lacking = wanted.filter(({ id }) => !names.has(id));
-    if (lacking.length > 0) epochs = await readEpochStarts(source.store);
+    const missingObjects = neededObjects.filter(({ id }) => !names.has(id));
+    if (missingObjects.length > 0) epochs = await readEpochStarts(source.store);
     await forEachConcurrently(
-      lacking.filter(({ id }) => isJoinedId(id)),
+      missingObjects.filter(({ id }) => isJoinedId(id)),
       LIMITS,
       copyObject,
     );
-    const single = lacking.filter(({ id }) => !isJoinedId(id));
-    const known = new Set([
+    const single = missingObjects.filter(({ id }) => !isJoinedId(id));
+    const targetSegmentIds = new Set([
       ...(await listMergedSegmentIds(target, targetSegments, single)),
-      ...(await listMergedSegmentIds(source, carried, single)),
+      ...(await listMergedSegmentIds(source, copiedObjects, single)),
     ]);
     await forEachConcurrently(
-      single.filter(({ id }) => !known.has(segmentIdOf(id))),
+      single.filter(({ id }) => !targetSegmentIds.has(segmentIdOf(id))),
       LIMITS,
       copyObject,
     );
@@ -141,7 +141,7 @@ export async function copyChangeLog(
     const usable = new Set(
       await listMergedSegmentIds(
         source,
-        wanted.filter((each) => !ignored.includes(each)),
+        neededObjects.filter((each) => !ignored.includes(each)),
         ignored,
       ),
     );
@@ -161,7 +161,7 @@ export async function copyChangeLog(
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
     // Credentials that were issued before continuous backup existed may not list the change log, and there may be none.
-    if (wanted.length > 0) done.isIncomplete = true;
+    if (neededObjects.length > 0) done.isIncomplete = true;
   }
   return done;
 }
@@ -207,8 +207,10 @@ async function listMergedSegmentIds(
 ): Promise<readonly string[]> {
   const hours = new Set(others.map(({ id }) => hourOfId(id)));
   const joined = objects.filter(({ id }) => isJoinedId(id) && hours.has(hourOfId(id)));
-  const found = await mapConcurrently(joined, LIMITS.atOnce, (object) => listSegmentsInObject(place, object));
-  return found.flat().map(({ id }) => id);
+  const segmentLists = await mapConcurrently(joined, LIMITS.atOnce, (object) =>
+    listSegmentsInObject(place, object),
+  );
+  return segmentLists.flat().map(({ id }) => id);
 }
 
 /**
@@ -222,11 +224,14 @@ export async function findChangeLogCopyStart(
   source: Storage,
   snapshots: readonly string[],
 ): Promise<{ readonly modified: number; readonly id: number } | undefined> {
-  const taken = snapshots
+  const snapshotTimes = snapshots
     .filter((id) => !isBackdatedId(id))
     .sort()
     .map(timeOfId);
-  if (taken.length === 0) return undefined;
+  if (snapshotTimes.length === 0) return undefined;
   const now = await source.now().catch(() => new Date());
-  return { modified: changeLogNeededSince(taken, +now - KEEP_FOLLOWED_MS), id: +taken[0]! - SKEW_MS };
+  return {
+    modified: changeLogNeededSince(snapshotTimes, +now - KEEP_CHANGE_LOG_MS),
+    id: +snapshotTimes[0]! - SKEW_MS,
+  };
 }

@@ -70,7 +70,7 @@ export async function copyPlannedSnapshots(
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
         const place = { cluster, snapshot };
-        const spared = await protectRequiredObjects(
+        const protection = await protectRequiredObjects(
           source,
           target,
           place,
@@ -79,8 +79,8 @@ export async function copyPlannedSnapshots(
           targetListing,
           waiting,
         );
-        targetListing = spared;
-        const { needed: needs, targetObjects, since } = spared;
+        targetListing = protection;
+        const { needed: needs, targetObjects, since } = protection;
         const lost = await copyRequiredObjects(
           source,
           target,

@@ -52,9 +52,9 @@ export async function copyRecord(
 ): Promise<void> {
   const name = snapshotName(cluster, snapshot);
   if (!isThere && (await putObject(to, name, bytes)) === 'created') return;
-  const theirs = await getObject(to, name, MAX_RECORD_BYTES);
-  if (theirs.equals(bytes)) return;
-  throw corruptRecordError(theirs, name, to) ?? conflictingRecordError(name, to);
+  const targetRecord = await getObject(to, name, MAX_RECORD_BYTES);
+  if (targetRecord.equals(bytes)) return;
+  throw corruptRecordError(targetRecord, name, to) ?? conflictingRecordError(name, to);
 }
 
 function corruptRecordError(bytes: Uint8Array, name: string, to: Store): SnapshotOperationError | undefined {

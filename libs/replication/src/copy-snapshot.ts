@@ -64,7 +64,7 @@ interface SnapshotPlace {
 export async function copySnapshot(
   from: Store,
   to: Store,
-  which: SnapshotPlace,
+  snapshotPlace: SnapshotPlace,
   options: CopyOptions = {},
 ): Promise<CopiedSnapshot> {
   const { signal } = options;
@@ -73,7 +73,7 @@ export async function copySnapshot(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    return await copyObjectsAndRecord(source, target, which, options);
+    return await copyObjectsAndRecord(source, target, snapshotPlace, options);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }

@@ -33,7 +33,7 @@ interface CopiedKeyFiles {
  * a marker opens neither store. Nothing is deleted from the target, so a key file that was deleted without a
  * marker still opens it; the caller should report `onlyThere`.
  *
- * @param which `all` key files, or only those of later `epochs`. These are never removed, so they may be
+ * @param scope `all` key files, or only those of later `epochs`. These are never removed, so they may be
  * copied in both directions.
  * @throws SnapshotOperationError `copy.other-keys`; StorageError; the signal's reason
  */
@@ -41,35 +41,38 @@ export async function copyKeyFiles(
   from: Store,
   to: Store,
   signal?: AbortSignal,
-  which: 'all' | 'epochs' = 'all',
+  scope: 'all' | 'epochs' = 'all',
 ): Promise<CopiedKeyFiles> {
   try {
     signal?.throwIfAborted();
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const shouldCopy = (name: string): boolean => which === 'all' || epochOfKeyFile(name) !== undefined;
+    const shouldCopy = (name: string): boolean => scope === 'all' || epochOfKeyFile(name) !== undefined;
     const targetNames = (await keyFileNames(target.storage)).filter(shouldCopy);
-    const ours = (await keyFileNames(source.storage)).filter(shouldCopy);
-    const carried: string[] = [];
+    const sourceNames = (await keyFileNames(source.storage)).filter(shouldCopy);
+    const copiedNames: string[] = [];
     const damaged: string[] = [];
-    const markers = [...ours, ...targetNames];
+    const markers = [...sourceNames, ...targetNames];
     const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
-    const wanted = [...ours.filter(isRemovalMarker), ...withoutRemovedKeyFiles(ours, markers)];
-    for (const name of wanted.filter((each) => !targetNames.includes(each))) {
+    const namesToCopy = [
+      ...sourceNames.filter(isRemovalMarker),
+      ...withoutRemovedKeyFiles(sourceNames, markers),
+    ];
+    for (const name of namesToCopy.filter((each) => !targetNames.includes(each))) {
       try {
         await target.storage.put(KEYS_PREFIX + name, await readKeyFile(source, name));
         if (isRemovalMarker(name)) continue;
         await copyEpochAnnouncement(source, target, name);
-        carried.push(name);
+        copiedNames.push(name);
       } catch (error) {
         if (!isKlosetError(error) || isStorageError(error)) throw error;
         damaged.push(error.message);
       }
     }
     return {
-      carried,
-      onlyThere: targetNames.filter((each) => !isRemovalMarker(each) && !ours.includes(each)),
+      carried: copiedNames,
+      onlyThere: targetNames.filter((each) => !isRemovalMarker(each) && !sourceNames.includes(each)),
       damaged,
     };
   } catch (error) {
@@ -107,26 +110,26 @@ export interface StoreLike {
  */
 export async function createStoreWithCopiedKeys(
   storage: Storage,
-  like: Store,
+  source: Store,
   warn: (sentence: string) => void,
 ): Promise<StoreLike> {
   const keyFiles: KeyFile[] = [];
-  const names = await keyFileNames(like.storage);
-  const standing = withoutRemovedKeyFiles(names);
+  const names = await keyFileNames(source.storage);
+  const activeNames = withoutRemovedKeyFiles(names);
   for (const name of names.filter(
-    (each) => parseRemovalMarkerName(each) !== undefined || standing.includes(each),
+    (each) => parseRemovalMarkerName(each) !== undefined || activeNames.includes(each),
   )) {
     try {
-      keyFiles.push({ name: KEYS_PREFIX + name, bytes: await readKeyFile(like, name) });
+      keyFiles.push({ name: KEYS_PREFIX + name, bytes: await readKeyFile(source, name) });
     } catch (error) {
       if (!isKlosetError(error) || isStorageError(error)) throw error;
       warn(`a key file was not copied: ${error.message}`);
     }
   }
-  const carried = withoutRemovedKeyFiles(keyFiles.map(({ name }) => name.slice(KEYS_PREFIX.length)));
-  if (carried.length === 0) throw noKeyFileError(like);
-  const store = await createStoreWithSameKeys(storage, like, keyFiles);
-  return { store, keyFiles: carried };
+  const copiedNames = withoutRemovedKeyFiles(keyFiles.map(({ name }) => name.slice(KEYS_PREFIX.length)));
+  if (copiedNames.length === 0) throw noKeyFileError(source);
+  const store = await createStoreWithSameKeys(storage, source, keyFiles);
+  return { store, keyFiles: copiedNames };
 }
 
 function noKeyFileError({ storage }: Store): KlosetStoreError {

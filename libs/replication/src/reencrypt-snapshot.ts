@@ -64,13 +64,13 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
     if (before !== undefined) return before;
     await requireSaneClock(cluster.store.storage, now);
     const attachments = await readAttachments(snapshot, signal);
-    const taken = await ingestRestoredSnapshot(
+    const ingestedSnapshot = await ingestRestoredSnapshot(
       options,
       snapshot,
       threads,
       ring.idKey(cluster.id, ring.epoch),
     );
-    intake = taken;
+    intake = ingestedSnapshot;
     const sink = createLocalSink(cluster, threads);
     const { draft, loadTable } = await makeDraft({
       ...options,
@@ -88,14 +88,14 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       },
       prove: (rows) => Promise.resolve(deriveCopyVerdict(source, rows)),
       opaqueVerdict: () => deriveCopyVerdict(source, undefined),
-      judgedBefore: true,
+      isAlreadyCompared: true,
       warnings,
       attachments,
       spoolFolder: options.spoolFolder,
       startedAt,
       signal,
     });
-    requireSameContent(source, draft.summary, taken.sha256);
+    requireSameContent(source, draft.summary, ingestedSnapshot.sha256);
     const { id, stream, copiedFrom = { store: snapshot.cluster.ring.store, snapshot: id } } = source;
     const summary: SnapshotSummary = {
       ...draft.summary,
@@ -177,9 +177,9 @@ export function deriveCopyVerdict(source: SnapshotSummary, rows: RowSequence | u
 function requireSameHashes(source: SnapshotSummary, rows: RowSequence): void {
   for (const [revision, answers] of Map.groupBy(source.hashKV, (answer) => answer.revision)) {
     const compactRevisions = [...new Set(answers.map(({ compactRevision }) => compactRevision))];
-    const ours = hashKV(rows, revision, compactRevisions);
+    const computedHashes = hashKV(rows, revision, compactRevisions);
     for (const { member, memberId, hash, equal, compactRevision } of answers) {
-      if ((hash === ours[compactRevisions.indexOf(compactRevision)]) === equal) continue;
+      if ((hash === computedHashes[compactRevisions.indexOf(compactRevision)]) === equal) continue;
       throw copyMismatchError(
         source.id,
         `its rows no longer give the HashKV of member ${member || memberId}`,
@@ -207,10 +207,10 @@ export function requireSameContent(source: SnapshotSummary, copy: SnapshotSummar
   }
 }
 
-function copyMismatchError(snapshot: string, how: string): SnapshotOperationError {
+function copyMismatchError(snapshot: string, difference: string): SnapshotOperationError {
   return new SnapshotOperationError(
     'copy.not-equal',
-    `the copy of snapshot ${snapshot} differs from the original: ${how}`,
+    `the copy of snapshot ${snapshot} differs from the original: ${difference}`,
     {
       advice: 'Nothing was copied. Run `etcd-kloset check --read-data` on the source store.',
       context: { snapshot },

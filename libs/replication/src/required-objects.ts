@@ -32,11 +32,11 @@ export async function readLossMarkers(
   cluster: string,
   signal?: AbortSignal,
 ): Promise<LossMarkers> {
-  const listMarkerIds = async (of: 'replaced' | 'incomplete'): Promise<string[]> => {
+  const listMarkerIds = async (markerKind: 'replaced' | 'incomplete'): Promise<string[]> => {
     const ids: string[] = [];
-    for await (const { name } of from.storage.list(`${clusterPrefix(cluster)}${of}/`, { signal })) {
+    for await (const { name } of from.storage.list(`${clusterPrefix(cluster)}${markerKind}/`, { signal })) {
       const { kind, id } = parseObjectName(name);
-      if (kind === of) ids.push(id);
+      if (kind === markerKind) ids.push(id);
     }
     return ids;
   };
@@ -90,17 +90,17 @@ export async function findRequiredObjects(
     needs: absent,
     replaced: lossMarkers.replaced,
   });
-  const theirs = await readUnverifiedReplacements({ store: to, id: cluster }, undefined, {
+  const targetReplacements = await readUnverifiedReplacements({ store: to, id: cluster }, undefined, {
     needs: absent,
     replaced: markers.replaced,
   });
   const hasEquivalentReplacement = ({ digest }: NeededObject): boolean =>
     replacements.has(digest) &&
-    theirs.has(digest) &&
-    countReplacementRows(theirs.get(digest)!) >= countReplacementRows(replacements.get(digest)!);
+    targetReplacements.has(digest) &&
+    countReplacementRows(targetReplacements.get(digest)!) >= countReplacementRows(replacements.get(digest)!);
   // If the snapshot is incomplete in both stores, only objects that the source really has can be copied.
   const isIncompleteInTarget = markers.incomplete.includes(snapshot);
-  const gone =
+  const lostDigests =
     isIncomplete && isIncompleteInTarget
       ? await findStillLostChunks(
           source,
@@ -110,14 +110,15 @@ export async function findRequiredObjects(
           ),
         )
       : new Set();
-  const wanted = needs.filter(
-    (need) => targetObjects.has(need) || !(hasEquivalentReplacement(need) || gone.has(need.digest)),
+  const remainingNeeds = needs.filter(
+    (need) => targetObjects.has(need) || !(hasEquivalentReplacement(need) || lostDigests.has(need.digest)),
   );
   return {
-    ...applyReplacementsToNeeds(wanted, replacements),
-    isDispensable: ({ digest }) => isIncomplete || theirs.has(digest),
+    ...applyReplacementsToNeeds(remainingNeeds, replacements),
+    isDispensable: ({ digest }) => isIncomplete || targetReplacements.has(digest),
     // The target's replacement lacks rows too, so the marker is needed even if no object is copied.
-    isDoubtful: isDoubtful || (isIncomplete && !snapshots.includes(snapshot) && wanted.length < needs.length),
+    isDoubtful:
+      isDoubtful || (isIncomplete && !snapshots.includes(snapshot) && remainingNeeds.length < needs.length),
   };
 }
 
@@ -146,13 +147,13 @@ export async function protectRequiredObjects(
   place: { readonly cluster: string; readonly snapshot: string },
   needs: readonly NeededObject[],
   lossMarkers: LossMarkers,
-  look: TargetListing,
+  targetListing: TargetListing,
   options: PruneWaitOptions,
 ): Promise<TargetListing & { readonly needed: RequiredObjects }> {
-  const needed = await findRequiredObjects(from, to, place, needs, lossMarkers, look.targetObjects);
+  const needed = await findRequiredObjects(from, to, place, needs, lossMarkers, targetListing.targetObjects);
   const target = { store: to, id: place.cluster };
-  const seen = await protectFromPrune(target, look, [...needs, ...needed.needs], options);
-  if (seen === look) return { ...look, needed };
+  const seen = await protectFromPrune(target, targetListing, [...needs, ...needed.needs], options);
+  if (seen === targetListing) return { ...targetListing, needed };
   const targetObjects = createTargetObjectIndex(to, place.cluster, seen.listing, lossMarkers.replaced);
   return {
     ...seen,
@@ -190,8 +191,8 @@ export async function copyRequiredObjects(
     await copyMarker(from, to, name);
   }
   for (const { digest } of lost) {
-    const isSaid = lossMarkers.replaced.includes(digest) && !markers.replaced.includes(digest);
-    if (isSaid) await copyMarker(from, to, markerName(cluster, 'replaced', digest));
+    const needsMarker = lossMarkers.replaced.includes(digest) && !markers.replaced.includes(digest);
+    if (needsMarker) await copyMarker(from, to, markerName(cluster, 'replaced', digest));
   }
   if (lossMarkers.incomplete.has(snapshot) && (isDoubtful || lost.size + replaced.length > 0))
     await copyMarker(from, to, markerName(cluster, 'incomplete', snapshot));

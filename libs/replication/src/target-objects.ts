@@ -35,24 +35,24 @@ export interface TargetObjects {
 
 const CHECK_LIMITS = { atOnce: 4 };
 
-/** @param doubtful the digests of objects that are marked as lost in the source */
+/** @param suspectDigests the digests of objects that are marked as lost in the source */
 export function createTargetObjectIndex(
   to: Store,
   cluster: string,
   listing: ClusterListing,
-  doubtful: readonly string[],
+  suspectDigests: readonly string[],
 ): TargetObjects {
   const sizes = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
   const place = { store: to, id: cluster };
-  const doubted = new Set([...doubtful, ...listing.markers.replaced]);
+  const digestsToCheck = new Set([...suspectDigests, ...listing.markers.replaced]);
   const isDamaged = new Map<string, boolean>();
   return {
     listing,
     async look(needs) {
-      const unseen = needs.filter(
-        ({ kind, digest }) => doubted.has(digest) && sizes[kind].has(digest) && !isDamaged.has(digest),
+      const uncheckedObjects = needs.filter(
+        ({ kind, digest }) => digestsToCheck.has(digest) && sizes[kind].has(digest) && !isDamaged.has(digest),
       );
-      await forEachConcurrently(unseen, CHECK_LIMITS, async (need) => {
+      await forEachConcurrently(uncheckedObjects, CHECK_LIMITS, async (need) => {
         const isOther = sizes[need.kind].get(need.digest) !== need.size;
         isDamaged.set(need.digest, (await isLost(place, need)) ?? isOther);
       });
@@ -79,7 +79,7 @@ export function createTargetObjectIndex(
     added({ kind, digest, size }) {
       sizes[kind].set(digest, size);
       isDamaged.delete(digest);
-      doubted.delete(digest);
+      digestsToCheck.delete(digest);
     },
   };
 }
@@ -138,10 +138,10 @@ export async function copyObjects(
   return lost;
 }
 
-function wrongSizeError(name: string, found: number, wanted: number): KlosetStoreError {
+function wrongSizeError(name: string, actualSize: number, expectedSize: number): KlosetStoreError {
   return new KlosetStoreError(
     'object.malformed',
-    `${name} matches its digest and has ${found} bytes, but the snapshot's record says that it has ${wanted}`,
+    `${name} matches its digest and has ${actualSize} bytes, but the snapshot's record says that it has ${expectedSize}`,
     {
       advice: 'The record was written by a faulty program. Run `etcd-kloset check` on its store.',
       context: { object: name },

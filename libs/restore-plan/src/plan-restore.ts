@@ -123,7 +123,7 @@ export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warning
     ],
     notes: [
       ...point.notes,
-      ...restorePointNotes({ summary: { ...summary, revision }, whole: originalSnapshot }),
+      ...restorePointNotes({ summary: { ...summary, revision }, original: originalSnapshot }),
       ...encryptionNotes(summary),
     ],
   };

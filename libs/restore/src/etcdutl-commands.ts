@@ -30,7 +30,7 @@ const DATA_DIR = '/var/lib/etcd-restored';
  * members, it returns one command with placeholders, which etcdutl rejects until they are filled in.
  */
 export function buildEtcdutlCommands(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'below'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   options: FileCommandOptions,
 ): MemberCommand[] {
   const members = knownMembers(snapshot);
@@ -46,7 +46,7 @@ export function buildEtcdutlCommands(
  * and URL.
  */
 export function buildGenericEtcdutlCommand(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'below'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   options: FileCommandOptions,
 ): MemberCommand {
   const members = knownMembers(snapshot);
@@ -59,7 +59,7 @@ export function buildGenericEtcdutlCommand(
 }
 
 function formatMemberCommand(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'below'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   { file, token, bumpRevision = resolveRevisionBump(snapshot.summary, {}) }: FileCommandOptions,
   member: { name: string; peerUrls: readonly string[]; initialCluster: InitialCluster },
 ): string {
@@ -72,10 +72,10 @@ function formatMemberCommand(
 /** Returns the peer URLs of the voters by name, or undefined if any voter's name or URLs are unknown. */
 function knownMembers({
   summary,
-  below,
-}: Pick<OpenedSnapshot, 'summary' | 'below'>): InitialCluster | undefined {
+  keySubset,
+}: Pick<OpenedSnapshot, 'summary' | 'keySubset'>): InitialCluster | undefined {
   // A restore of one prefix goes to a new cluster, because the original members keep serving the other keys.
-  if (below !== undefined) return undefined;
+  if (keySubset !== undefined) return undefined;
   const voters = summary.etcd.members
     .filter(({ learner }) => !learner)
     .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -54,7 +54,7 @@ export async function planFileLayout(
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<FileLayout> {
-  const { summary, map, below, whole, authRows } = snapshot;
+  const { summary, map, keySubset, original, authRows } = snapshot;
   const sequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
   const sortedBuckets = [...otherBuckets, { name: KEY_BUCKET, sequence, rows: [] }].sort((a, b) =>
     Buffer.compare(a.name, b.name),
@@ -74,13 +74,13 @@ export async function planFileLayout(
     if (isKeyBucket(name)) {
       const plannedTotals = await totalKeyRows(map.rowChunks, loadTable, planner);
       const originalTotals =
-        whole === undefined ? plannedTotals : await totalKeyRows(whole.map.rowChunks, loadTable);
+        original === undefined ? plannedTotals : await totalKeyRows(original.map.rowChunks, loadTable);
       total = originalTotals.count;
       backedUp.addRowByCrc(originalTotals.crc, originalTotals.bytes);
       writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
       last = plannedTotals.lastMain;
       // In a restore of one prefix, the last revision may belong to other keys, but clients have seen it.
-      const end = below === undefined ? last : Math.max(last, summary.revision);
+      const end = keySubset === undefined ? last : Math.max(last, summary.revision);
       if (bumpRevision !== 0) bumped = bumpedRevision(end, bumpRevision);
       if (bumped !== undefined || end > last) rows = [bumpedRow(bumped ?? end)];
     } else {
@@ -91,7 +91,8 @@ export async function planFileLayout(
       if (isLeaseBucket(name)) rows = leases ?? rows;
       const text = Buffer.from(name).toString();
       // A restore of one prefix omits the users and roles of the whole cluster.
-      if (AUTH_BUCKETS.includes(text) && (below ?? authRows) !== undefined) rows = authRows?.get(text) ?? [];
+      if (AUTH_BUCKETS.includes(text) && (keySubset ?? authRows) !== undefined)
+        rows = authRows?.get(text) ?? [];
     }
     for (const { key, value } of rows) {
       planner.addRow(key.length, value.length);
@@ -101,7 +102,7 @@ export async function planFileLayout(
   }
   // The expected hash is unknown for a snapshot that has lost rows.
   const isWhole = snapshot.loss === undefined;
-  const { statusHash, rows: stated } = whole?.summary ?? summary;
+  const { statusHash, rows: stated } = original?.summary ?? summary;
   if (isWhole && (total !== stated.total || backedUp.value() !== statusHash)) {
     throw restoreMismatchError(
       summary.id,

@@ -106,7 +106,7 @@ async function planFileFromRows(
   if (snapshot.loss !== undefined) otherBuckets.push(...emptyBuckets(snapshot, otherBuckets));
   const ownLeases = otherBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
   const { rowChunks, leases } =
-    snapshot.whole === undefined
+    snapshot.original === undefined
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
       : await selectRowsAndLeasesToRestore(snapshot, ownLeases, loadTable);
   const map = { ...snapshot.map, rowChunks };
@@ -125,7 +125,13 @@ async function planFileFromRows(
     for (const { name, rows } of buckets) {
       writer.startBucket(name);
       if (isKeyBucket(name)) {
-        const chunks = new RowChunks(map.rowChunks, openChunk, decodeChunk, releaseChunk, snapshot.held);
+        const chunks = new RowChunks(
+          map.rowChunks,
+          openChunk,
+          decodeChunk,
+          releaseChunk,
+          snapshot.decodedChunks,
+        );
         for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
           for (let i = 0; i < block.count; i++) {
             const chunk = block.chunk[i]!;

@@ -229,7 +229,7 @@ export async function deriveSnapshotAtRevision(
       rows: { ...summary.rows, total },
     },
     map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
-    whole: { summary, map },
+    original: { summary, map },
     leaseTtls: await readLeaseTtlsBefore(snapshot, revision, signal),
   };
 }

@@ -31,18 +31,18 @@ export function restoreWarnings(
 /** Explains which parts of a restore come from the base snapshot instead of the requested revision. */
 export function restorePointNotes({
   summary,
-  whole,
-  below,
-}: Pick<OpenedSnapshot, 'summary' | 'whole' | 'below'>): string[] {
-  if (whole === undefined) return [];
-  if (below !== undefined) {
+  original,
+  keySubset,
+}: Pick<OpenedSnapshot, 'summary' | 'original' | 'keySubset'>): string[] {
+  if (original === undefined) return [];
+  if (keySubset !== undefined) {
     return [
       `only these keys are restored, as they were at revision ${summary.revision}; the users and roles of the shared cluster are left out, and authentication is off`,
     ];
   }
   return [
     `keys are restored as they were at revision ${summary.revision}; users, roles, alarms and attached files are those of the snapshot, ` +
-      `which was taken at revision ${whole.summary.revision}`,
+      `which was taken at revision ${original.summary.revision}`,
   ];
 }
 

@@ -59,7 +59,7 @@ export async function computeExpectedHashKV(
   try {
     const seed = randomBytes(16);
     const lastMain = await gatherRows(snapshot, threads, seed, log, signal);
-    const end = snapshot.below === undefined ? lastMain : Math.max(lastMain, summary.revision);
+    const end = snapshot.keySubset === undefined ? lastMain : Math.max(lastMain, summary.revision);
     const bumped = bumpRevision === 0 ? 0 : bumpedRevision(end, bumpRevision);
     if (bumped !== 0 || end > lastMain) addBumpedRow(log, Math.max(bumped, end), seed);
     const rows = new RowRuns(log);

@@ -45,15 +45,15 @@ export async function prepareRowsAndLeases(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<PreparedSnapshot> {
-  const { whole, below, verify } = snapshot;
+  const { original, keySubset, verify } = snapshot;
   // Only a state other than the snapshot's own can refer to leases that the snapshot lacks.
-  if (whole === undefined)
+  if (original === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortable = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
   const ownLeases = (await readSmallBuckets(abortable)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
   const { visit, finish } = createRowSelector(snapshot, ownLeases);
   // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
-  const sharesPass = verify !== undefined && below === undefined;
+  const sharesPass = verify !== undefined && keySubset === undefined;
   const verification = await (sharesPass ? verify(visit) : determineVerificationStatus(snapshot));
   if (!sharesPass)
     await forEachKeyRow(abortable, createTableLoader(abortable.cluster, snapshot.map.tables), visit);
@@ -71,9 +71,9 @@ export function isPrepared({ map }: OpenedSnapshot): boolean {
 /** Returns the compaction revision of a derived state, if it is later than that of the original snapshot. */
 export function findLaterCompactRevision({
   summary: { compactRevision },
-  whole,
+  original,
 }: OpenedSnapshot): number | undefined {
-  return compactRevision > (whole?.summary.compactRevision ?? Infinity) ? compactRevision : undefined;
+  return compactRevision > (original?.summary.compactRevision ?? Infinity) ? compactRevision : undefined;
 }
 
 const NO_KEY = new Uint8Array(0);
@@ -103,12 +103,12 @@ function createRowSelector(
   snapshot: OpenedSnapshot,
   ownLeases: readonly PlainBucketRow[],
 ): { readonly visit: KeyRowVisitor; readonly finish: () => DerivedState } {
-  const { map, below, whole } = snapshot;
+  const { map, keySubset, original } = snapshot;
   const upTo = findLaterCompactRevision(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
-  const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : whole?.summary.rows.total);
+  const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : original?.summary.rows.total);
   let rowsBefore = 0;
   const firsts = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
   let nameless = 0;
@@ -129,7 +129,7 @@ function createRowSelector(
     return {
       // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
       rowChunks: nameless === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
-      leases: leases.buildLeaseRows(below !== undefined),
+      leases: leases.buildLeaseRows(keySubset !== undefined),
     };
   };
   return { visit, finish };

@@ -17,12 +17,12 @@ const MAX_BLOCKING_MS = 20;
  * at intervals, and then throws if the signal is aborted.
  */
 export function createEventLoopYielder(signal: AbortSignal | undefined): () => Promise<void> | undefined {
-  let turn = performance.now();
+  let lastYieldAt = performance.now();
   return () => {
-    if (performance.now() - turn < MAX_BLOCKING_MS) return undefined;
+    if (performance.now() - lastYieldAt < MAX_BLOCKING_MS) return undefined;
     return new Promise<void>((resolve) => setImmediate(resolve)).then(() => {
       signal?.throwIfAborted();
-      turn = performance.now();
+      lastYieldAt = performance.now();
     });
   };
 }

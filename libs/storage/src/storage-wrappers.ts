@@ -90,9 +90,9 @@ function wrapCold(cold: ColdObjects, around: Interceptor): ColdObjects {
   };
 }
 
-function wrapLock({ wanted }: ObjectLock, around: Interceptor): ObjectLock {
+function wrapLock({ requestedTerms }: ObjectLock, around: Interceptor): ObjectLock {
   return {
-    wanted,
+    requestedTerms,
     verify: (options = {}) => around('lock', options, (to, request) => to.lock!.verify(request)),
     getLock: (name, options = {}) =>
       around('stat', options, (to, request) => to.lock!.getLock(name, request)),

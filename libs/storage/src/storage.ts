@@ -163,7 +163,7 @@ export interface ObjectLock {
   /**
    * The lock that the store address sets on each new object, or undefined to rely on the bucket's default.
    */
-  readonly wanted: LockTerms | undefined;
+  readonly requestedTerms: LockTerms | undefined;
   /**
    * Reads the bucket's lock configuration and tests it: a briefly locked test object must be impossible to
    * delete.

@@ -238,7 +238,7 @@ export class StoreIndexService {
       const { id, storage } = openedStore.store;
       return this.#update(name, {
         id,
-        lock: storage.lock?.wanted,
+        lock: storage.lock?.requestedTerms,
         contents,
         scannedAt: at,
         checkedAt: at,

@@ -36,7 +36,7 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   const summary = await takeSnapshot(invocation, connection, clock, {
     isNewCluster: options.newCluster,
     fullEveryMs: options.fullEvery,
-    isFollowed: options.verifyChangeLog,
+    verifyChangeLog: options.verifyChangeLog,
     onGap: (gap) => gaps.push(gap),
   }).catch(async (error: unknown) => {
     throw (await explainMissingEtcd(error, options)) ?? error;
@@ -64,7 +64,7 @@ export async function takeSnapshot(
   invocation: Pick<BackupInvocation, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
   connection: EtcdConnection,
   { stageDone }: StageClock,
-  extraOptions: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'isFollowed' | 'onGap'> = {},
+  extraOptions: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'verifyChangeLog' | 'onGap'> = {},
 ): Promise<SnapshotSummary> {
   const { options, report, signal } = invocation;
   const labels = collectLabels(options.label);

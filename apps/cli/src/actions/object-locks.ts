@@ -83,7 +83,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 /** Returns the lock period from the store URL, or else the bucket's default. */
 async function defaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
   const lock = requireLockSupport(storage);
-  const days = lock.wanted?.days ?? (await lock.verify({ signal })).byDefault?.days;
+  const days = lock.requestedTerms?.days ?? (await lock.verify({ signal })).byDefault?.days;
   if (days !== undefined) return days;
   throw new UsageError(
     'The lock period is missing: neither the store URL nor the bucket sets one.',

@@ -41,7 +41,7 @@ export async function runPrune(
   const { clusters } = await pruneStore(store, ring, {
     cluster,
     dryRun,
-    keepFollowedMs: keepChangeLog,
+    keepChangeLogMs: keepChangeLog,
     signal,
   });
   const namedClusters = await listClusters(store, ring);

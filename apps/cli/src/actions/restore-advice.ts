@@ -27,8 +27,8 @@ type RestoreOptions = OptionValues<typeof restoreOptions> & {
 };
 
 /** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
-function revisionArguments({ summary, whole }: Pick<OpenedSnapshot, 'summary' | 'whole'>): string[] {
-  return whole === undefined ? [] : ['--revision', String(summary.revision)];
+function revisionArguments({ summary, original }: Pick<OpenedSnapshot, 'summary' | 'original'>): string[] {
+  return original === undefined ? [] : ['--revision', String(summary.revision)];
 }
 
 function prefixArguments({ below, prefix }: RestoreOptions): string[] {
@@ -41,7 +41,7 @@ function prefixArguments({ below, prefix }: RestoreOptions): string[] {
  * change in between.
  */
 export function buildOtherMemberCommands(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'whole'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'original'>,
   plan: Omit<DataDirPlan, 'tool' | 'peerUrls' | 'warnings' | 'notes'>,
   options: RestoreOptions,
 ): { name: string; command: string }[] {
@@ -82,7 +82,7 @@ function locationArguments(
 
 /** Returns the steps that remain after the data directory has been restored. */
 export function nextSteps(
-  { summary, below }: Pick<OpenedSnapshot, 'summary' | 'below'>,
+  { summary, keySubset }: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   plan: DataDirPlan,
   alarms: readonly StoredAlarm[],
 ): string[] {
@@ -112,7 +112,7 @@ export function nextSteps(
           (summary.kubernetes?.encrypted.length ?? 0) > 0
             ? 'Start the API servers with the EncryptionConfiguration from the time of the snapshot.'
             : 'Start the API servers.',
-          ...(below === undefined
+          ...(keySubset === undefined
             ? []
             : ['On the API servers, set --etcd-servers to the new etcd, and leave --etcd-prefix unchanged.']),
           plan.bumpRevision > 0
@@ -120,7 +120,7 @@ export function nextSteps(
             : 'Restart all clients of the API server, because their caches are newer than the restored data.',
         ]
       : []),
-    below === undefined
+    keySubset === undefined
       ? 'Take a new backup of the restored cluster.'
       : 'Back up the new cluster under its own name.',
   ];
@@ -132,7 +132,7 @@ export function nextSteps(
  * restore. From 3.6 on, etcdctl cannot restore, and the image has etcdutl.
  */
 export function commandsWithoutEtcdutl(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'whole'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'original'>,
   options: RestoreOptions,
 ): string[] {
   const { summary } = snapshot;
@@ -256,11 +256,11 @@ export function nextStepsForFile(
 
 /** Returns the steps that a Kubernetes cluster needs before etcd starts on the restored data directory. */
 export function stepsBeforeStart(
-  { summary, below }: Pick<OpenedSnapshot, 'summary' | 'below'>,
+  { summary, keySubset }: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   { dataDir: { path: dataDir } }: Pick<DataDirPlan, 'dataDir'>,
 ): string[] {
   if (!isKubernetesSnapshot(summary)) return [];
-  if (below !== undefined)
+  if (keySubset !== undefined)
     return [
       'Stop the API servers that use these keys, if they still run. The shared etcd keeps serving the other tenants.',
     ];

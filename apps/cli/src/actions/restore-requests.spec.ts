@@ -174,7 +174,7 @@ describe('the requests for a change log with an interval of one second', () => {
 
   it('are few for a restore after the segments were merged', async () => {
     for (const _round of [1, 2]) {
-      await prune(cluster.store, cluster.ring, { now: () => clock.now, keepFollowedMs: 30 * 24 * HOUR_MS });
+      await prune(cluster.store, cluster.ring, { now: () => clock.now, keepChangeLogMs: 30 * 24 * HOUR_MS });
       clock.now = new Date(+clock.now + HOUR_MS);
     }
     expect((await listSegmentObjects(cluster)).length).toBeLessThan(HOURS + 200);

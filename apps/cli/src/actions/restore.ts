@@ -229,7 +229,7 @@ async function restoreSnapshotFile(
           [
             'status hash',
             summary.encoding === 'rows'
-              ? `${formatHash(statusHash)}${bumpRevision === 0 && snapshot.whole === undefined ? ', as backed up' : ''}`
+              ? `${formatHash(statusHash)}${bumpRevision === 0 && snapshot.original === undefined ? ', as backed up' : ''}`
               : undefined,
           ],
           ['attachments', formatAttachments(writtenAttachments, options.attachments)],
@@ -332,17 +332,19 @@ async function restoreDataDirectory(
 }
 
 /** Returns the extra `--json` fields of a restore that was limited to a prefix. */
-function prefixDocument({ below }: OpenedSnapshot) {
-  return below === undefined ? {} : { ...toTextOrBase64Field('prefix', below.prefix), keys: below.keys };
+function prefixDocument({ keySubset }: OpenedSnapshot) {
+  return keySubset === undefined
+    ? {}
+    : { ...toTextOrBase64Field('prefix', keySubset.prefix), keys: keySubset.keys };
 }
 
 /**
  * Describes a restore that was limited to a prefix. The members' hash covers all keys, so a subset is
  * verified only by its row checksums.
  */
-function formatPrefixSummary({ below, summary }: OpenedSnapshot): string | undefined {
-  if (below === undefined) return undefined;
-  const subsetText = `${formatCount(below.keys)} under ${formatKey(latin1(below.prefix))}`;
+function formatPrefixSummary({ keySubset, summary }: OpenedSnapshot): string | undefined {
+  if (keySubset === undefined) return undefined;
+  const subsetText = `${formatCount(keySubset.keys)} under ${formatKey(latin1(keySubset.prefix))}`;
   return `${subsetText}; all ${formatCount(summary.rows.total)} rows match their backed-up checksums`;
 }
 

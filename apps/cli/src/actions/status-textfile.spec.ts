@@ -28,7 +28,7 @@ const none = {
   incomplete: [],
   bytes: 0,
   newest: undefined,
-  newestProven: undefined,
+  newestVerified: undefined,
   drillState: 'missing',
   lastDrill: undefined,
   lastCheck: undefined,

@@ -145,7 +145,7 @@ function clusterDocument(
     health,
     ageMs,
     newest,
-    newestProven,
+    newestVerified,
     incomplete,
     endedKeys,
     drillState,
@@ -163,7 +163,8 @@ function clusterDocument(
     state,
     late: health.warnings.some(({ code }) => code === 'backup.due'),
     ageSeconds: ageMs === undefined ? null : Math.round(ageMs / 1000),
-    newestProven: newestProven === undefined ? null : { snapshot: newestProven.id, time: newestProven.time },
+    newestProven:
+      newestVerified === undefined ? null : { snapshot: newestVerified.id, time: newestVerified.time },
     incomplete: incomplete.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
     endedKeys,
     newest:

@@ -70,11 +70,11 @@ async function checkRestoredClusterOnce(
       };
     await client.linearizableRevision();
     const members = await client.members();
-    const [names, wanted] = [members.map(({ name }) => name), [...planned.keys()]].map((list) =>
+    const [names, plannedNames] = [members.map(({ name }) => name), [...planned.keys()]].map((list) =>
       list.sort().join(', '),
     );
-    if (names !== wanted)
-      return { status: 'pending', detail: `etcd has the members ${names!} instead of ${wanted!}` };
+    if (names !== plannedNames)
+      return { status: 'pending', detail: `etcd has the members ${names!} instead of ${plannedNames!}` };
     const alarms = (await client.alarms()).map(({ type }) => type);
     await disarmRestoredAlarms(client, members, alarms, report);
     const { status, detail } = await compareMembers(client, members[0]!.name);

@@ -56,7 +56,7 @@ export async function surveyStore(session: Session, address: string): Promise<St
       newOwners,
       clusters: clusters.map(({ name }) => name),
       locks,
-      requestedLock: storage.lock?.wanted,
+      requestedLock: storage.lock?.requestedTerms,
     };
   };
   try {

@@ -32,7 +32,7 @@ export async function testObjectLocks(
   const lockStatus = await inspectObjectLocks(storage, signal, isNew);
   if (lockStatus === undefined) return null;
   if (isNew) requireRequestedLocksEnforced(storage, lockStatus);
-  const requestedLock = storage.lock?.wanted;
+  const requestedLock = storage.lock?.requestedTerms;
   const { enforced, byDefault, enabled, versioned, reason } = lockStatus;
   if (enforced === false && requestedLock !== undefined) {
     report.warn(`the store URL requests locks, but they are not enforced: ${reason ?? 'unknown reason'}`);

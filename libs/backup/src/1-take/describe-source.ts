@@ -9,7 +9,9 @@ export async function describeSourceCluster(
   ranked: readonly RankedMember[],
 ): Promise<SnapshotSummary['etcd']> {
   // Any other member may be behind, which would look like a rollback.
-  const leader = ranked.find(({ member: { id }, status: own }) => own?.leader === id)?.status;
+  const leader = ranked.find(
+    ({ member: { id }, status: memberStatus }) => memberStatus?.leader === id,
+  )?.status;
   return {
     clusterId: client.clusterId,
     raftIndex: leader && Number(leader.raftIndex),

@@ -63,16 +63,16 @@ export async function findV2DataWarning(
 ): Promise<string | undefined> {
   // etcd 3.6 has removed the v2 API.
   if (!/^3\.[0-5]\./.test(status?.version ?? '')) return undefined;
-  let found: V2Data = 'none';
+  let v2Data: V2Data = 'none';
   try {
-    found = await client.checkV2Data(member);
+    v2Data = await client.checkV2Data(member);
   } catch {
     // If the member has a real problem, reading its stream will report it.
   }
-  if (found === 'none') return undefined;
-  const what =
-    found === 'keys'
+  if (v2Data === 'none') return undefined;
+  const description =
+    v2Data === 'keys'
       ? "the cluster has keys of etcd's v2 API, which are not in this snapshot"
       : "the cluster has users of etcd's v2 API, and possibly keys: none of them is in this snapshot";
-  return `${what}. ${V2_ADVICE}`;
+  return `${description}. ${V2_ADVICE}`;
 }

@@ -35,21 +35,21 @@ describe('the spool file', () => {
   }
 
   it('does not write to disk while the page cache can hold it', async () => {
-    expect(await spared({ hasRoom: () => true, keepsMs: 60_000 })).toBeGreaterThan(SIZE / 2);
+    expect(await spared({ canHold: () => true, keepsMs: 60_000 })).toBeGreaterThan(SIZE / 2);
   });
 
   it('writes to disk whatever the page cache cannot hold', async () => {
-    const half = await spared({ hasRoom: (ours) => ours <= SIZE / 2, keepsMs: 60_000 });
+    const half = await spared({ canHold: (ours) => ours <= SIZE / 2, keepsMs: 60_000 });
     expect(half).toBeLessThanOrEqual(SIZE / 2);
-    expect(await spared({ hasRoom: () => false, keepsMs: 60_000 })).toBe(0);
+    expect(await spared({ canHold: () => false, keepsMs: 60_000 })).toBe(0);
   });
 
   it('is written in small pieces before the kernel would flush all of it at once', async () => {
-    expect(await spared({ hasRoom: () => true, keepsMs: 1 }, 1000)).toBeLessThan(SIZE);
+    expect(await spared({ canHold: () => true, keepsMs: 1 }, 1000)).toBeLessThan(SIZE);
   });
 
   it('preserves writes that are in flight when that begins', async () => {
-    const file = SpoolFile.open(folder, { hasRoom: () => true, keepsMs: 1 });
+    const file = SpoolFile.open(folder, { canHold: () => true, keepsMs: 1 });
     const part = Buffer.alloc(4 * SIZE, 1);
     const due = performance.now() + 2;
     while (performance.now() < due);
@@ -70,7 +70,7 @@ describe('the spool file', () => {
   });
 
   it('can be closed while writes are pending', async () => {
-    const file = SpoolFile.open(folder, { hasRoom: () => false, keepsMs: 60_000 });
+    const file = SpoolFile.open(folder, { canHold: () => false, keepsMs: 60_000 });
     const writing = file.write(bytes, 0);
     await file.close();
     await expect(writing).resolves.toBeUndefined();

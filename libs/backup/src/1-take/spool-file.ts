@@ -32,8 +32,8 @@ export function chooseSpoolFolder(bytes: number, memory = '/dev/shm'): string {
 
 /** How much written data the page cache holds, and for how long, before the kernel flushes it all at once. */
 export interface PageCache {
-  /** @param ours how many bytes of the file the page cache already holds */
-  readonly hasRoom: (ours: number) => boolean;
+  /** @param fileBytes how many bytes of the file the page cache already holds */
+  readonly canHold: (fileBytes: number) => boolean;
   readonly keepsMs: number;
 }
 
@@ -82,7 +82,7 @@ export class SpoolFile {
   }
 
   async #write(bytes: Uint8Array, position: number): Promise<void> {
-    this.#isKeeping &&= this.#toDisk === undefined || this.#cache.hasRoom(this.#kept + bytes.length);
+    this.#isKeeping &&= this.#toDisk === undefined || this.#cache.canHold(this.#kept + bytes.length);
     if (this.#isKeeping) {
       this.#kept = position + bytes.length;
       await writeAll(this.descriptor, bytes, position);
@@ -152,7 +152,7 @@ async function writeAll(descriptor: number, bytes: Uint8Array, position: number)
 
 function pageCacheForFolder(folder: string): PageCache {
   const isMemory = statfsSync(folder).type === TMPFS;
-  return isMemory ? { hasRoom: () => true, keepsMs: 2 ** 31 - 1 } : systemPageCache();
+  return isMemory ? { canHold: () => true, keepsMs: 2 ** 31 - 1 } : systemPageCache();
 }
 
 /**
@@ -162,9 +162,9 @@ function pageCacheForFolder(folder: string): PageCache {
 function systemPageCache(): PageCache {
   const limit = process.constrainedMemory();
   const ratio = readProcNumber('/proc/sys/vm/dirty_background_ratio') ?? 10;
-  const mostOurs = limit > 0 ? (limit * ratio * DIRTY_PAGE_SHARE) / 100 : Infinity;
+  const maxFileBytes = limit > 0 ? (limit * ratio * DIRTY_PAGE_SHARE) / 100 : Infinity;
   return {
-    hasRoom: (ours) => ours <= mostOurs && hasFewDirtyPages(),
+    canHold: (fileBytes) => fileBytes <= maxFileBytes && hasFewDirtyPages(),
     keepsMs: ((readProcNumber('/proc/sys/vm/dirty_expire_centisecs') ?? 3000) * 10 * 2) / 3,
   };
 }
@@ -172,9 +172,9 @@ function systemPageCache(): PageCache {
 function hasFewDirtyPages(): boolean {
   const all = readProcFile('/proc/vmstat');
   const readPageCount = (name: string): number => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(all)?.[1]);
-  const most = readPageCount('nr_dirty_background_threshold');
+  const maxDirtyPages = readPageCount('nr_dirty_background_threshold');
   // The threshold is unknown on other systems, and on kernels that do not report it.
-  return Number.isNaN(most) || readPageCount('nr_dirty') < most * DIRTY_PAGE_SHARE;
+  return Number.isNaN(maxDirtyPages) || readPageCount('nr_dirty') < maxDirtyPages * DIRTY_PAGE_SHARE;
 }
 
 function readProcNumber(file: string): number | undefined {

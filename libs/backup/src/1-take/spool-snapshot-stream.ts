@@ -46,7 +46,7 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
     revision: number,
     ranked: readonly RankedMember[],
     /** When the stream was requested, as a Unix time in milliseconds. */
-    begun: number,
+    startedAt: number,
   ) => void;
 }
 
@@ -130,7 +130,7 @@ async function spoolFromMember(
   const progress = throttleProgress(options);
   const threads = options.makeThreads();
   let intake: StreamIntake | undefined;
-  const begun = Date.now();
+  const startedAt = Date.now();
   try {
     const opened = StreamIntake.open({
       threads,
@@ -140,7 +140,7 @@ async function spoolFromMember(
       expected: status?.dbSize,
       usesHashThread: isHashThreadFaster(),
       onRevision: (revision) => {
-        options.onRevision(member, revision, ranked, begun);
+        options.onRevision(member, revision, ranked, startedAt);
       },
     });
     intake = opened;

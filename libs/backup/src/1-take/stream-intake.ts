@@ -94,19 +94,19 @@ export class StreamIntake {
     setup: StreamSetup,
     onRevision?: (revision: number) => void,
   ): { tell: (message: ToThread) => void; found: Promise<Partial<ScanResult>> } {
-    const found = Promise.withResolvers<Partial<ScanResult>>();
+    const partialScan = Promise.withResolvers<Partial<ScanResult>>();
     const handleThreadMessage = (message: FromThread): void => {
       if (message.kind === 'free') this.#releaseSlab(message.slab);
       else if (message.kind === 'revision') onRevision?.(message.revision);
-      else if (message.kind === 'scanned') found.resolve(message.result);
+      else if (message.kind === 'scanned') partialScan.resolve(message.result);
     };
     const send = threads.startStream(setup, handleThreadMessage, (error) => {
       // The scan thread can fill the folder too, with row metadata that does not fit in memory.
       const failure = isDiskFull(error) ? spoolError(this.#folder, error) : error;
       this.#fail(failure);
-      found.reject(failure);
+      partialScan.reject(failure);
     });
-    return { tell: send, found: found.promise };
+    return { tell: send, found: partialScan.promise };
   }
 
   /** @throws SnapshotOperationError `backup.spool-full`, `backup.spool-failed` */
@@ -130,14 +130,14 @@ export class StreamIntake {
   /** Copies the next bytes. If it returns a promise, the caller must await it before writing more. */
   write(bytes: Uint8Array): Promise<void> | undefined {
     if (this.#failure !== undefined) return rejectAsync(this.#failure);
-    const room = SLAB_BYTES - this.#filled;
-    if (bytes.length < room) {
+    const freeBytes = SLAB_BYTES - this.#filled;
+    if (bytes.length < freeBytes) {
       this.#appendToSlab(bytes);
       return undefined;
     }
-    this.#appendToSlab(bytes.subarray(0, room));
+    this.#appendToSlab(bytes.subarray(0, freeBytes));
     this.#dispatchSlab();
-    const rest = bytes.subarray(room);
+    const rest = bytes.subarray(freeBytes);
     const next = this.#free.pop();
     if (next === undefined) return this.#waitForSlab().then(() => this.write(rest));
     this.#current = next;
@@ -155,9 +155,9 @@ export class StreamIntake {
     if (this.#failure !== undefined) throw this.#failure;
     StreamIntake.#running.delete(this);
     for (const send of this.#threads) send({ kind: 'end', trailer });
-    const found = Object.assign({}, ...(await this.#done)) as ScanResult;
+    const scanResult = Object.assign({}, ...(await this.#done)) as ScanResult;
     this.#returnSlabs();
-    return { ...found, spool: this.#spool.descriptor, close: () => this.#spool.close() };
+    return { ...scanResult, spool: this.#spool.descriptor, close: () => this.#spool.close() };
   }
 
   /** Aborts the intake and closes the spool file. The caller closes the threads. */
@@ -266,8 +266,8 @@ function requireSpace(folder: string, expected: number, maxBytes: number | undef
   }
   const needed = expected + Math.min(HEADROOM, expected);
   if (maxBytes !== undefined && needed > maxBytes - measurePrivateFiles() - others) {
-    const why = `the next database needs ${formatExactBytes(needed)}: it has about ${formatExactBytes(expected)} and may grow`;
-    throw spoolLimitError(folder, maxBytes, why, needed <= maxBytes);
+    const reason = `the next database needs ${formatExactBytes(needed)}: it has about ${formatExactBytes(expected)} and may grow`;
+    throw spoolLimitError(folder, maxBytes, reason, needed <= maxBytes);
   }
   if (free < needed) {
     throw new SnapshotOperationError(
@@ -285,12 +285,12 @@ function requireSpace(folder: string, expected: number, maxBytes: number | undef
 function spoolLimitError(
   folder: string,
   maxBytes: number,
-  why: string,
+  reason: string,
   isRetryable: boolean,
 ): SnapshotOperationError {
   return new SnapshotOperationError(
     'backup.spool-full',
-    `temporary files in the spool folder ${folder} are limited to ${formatExactBytes(maxBytes)} bytes in total, but ${why}`,
+    `temporary files in the spool folder ${folder} are limited to ${formatExactBytes(maxBytes)} bytes in total, but ${reason}`,
     {
       advice:
         'Raise limits.spoolBytes (spoolSize in the chart), or lower workers.snapshot.concurrency so that fewer databases are read at a time.',

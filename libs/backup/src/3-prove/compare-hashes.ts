@@ -46,24 +46,24 @@ export async function compareHashes(
   basis: ProofBasis,
   signal?: AbortSignal,
 ): Promise<Verdict> {
-  if (basis.scope === 'none') return unprovenVerdict('no member was asked (--proof none)', []);
-  const silent: UnansweredVoter[] = [];
+  if (basis.scope === 'none') return unverifiedVerdict('no member was asked (--proof none)', []);
+  const unansweredVoters: UnansweredVoter[] = [];
   const comparable: { answer: MemberAnswer; compactRevision: number; hash: number }[] = [];
   for (const each of answers) {
     const { member } = each;
-    if (each.answer instanceof EtcdError) silent.push({ member, why: each.answer.message });
+    if (each.answer instanceof EtcdError) unansweredVoters.push({ member, why: each.answer.message });
     else {
       const compactRevision = Math.max(0, Number(each.answer.compactRevision));
       if (compactRevision < basis.compactRevision)
-        silent.push({ member, why: 'it is behind with compaction' });
+        unansweredVoters.push({ member, why: 'it is behind with compaction' });
       else if (compactRevision > basis.revision)
-        silent.push({ member, why: 'it has compacted past the snapshot' });
+        unansweredVoters.push({ member, why: 'it has compacted past the snapshot' });
       else comparable.push({ answer: each, compactRevision, hash: each.answer.hash });
     }
   }
 
   const compactRevisions = [...new Set(comparable.map(({ compactRevision }) => compactRevision))];
-  const ours = await runWithYields(
+  const computedHashes = await runWithYields(
     hashKVInSteps(basis.rows, basis.revision, compactRevisions, basis.newest),
     signal,
   );
@@ -73,14 +73,17 @@ export async function compareHashes(
     revision: basis.revision,
     compactRevision,
     hash,
-    equal: hash === ours[compactRevisions.indexOf(compactRevision)],
+    equal: hash === computedHashes[compactRevisions.indexOf(compactRevision)],
     source: answer.source,
   }));
 
   const source = hashes.find((each) => each.source);
   if (source?.equal === false) {
     return {
-      ...unprovenVerdict('the decoded rows do not match the hash of the member that they came from', hashes),
+      ...unverifiedVerdict(
+        'the decoded rows do not match the hash of the member that they came from',
+        hashes,
+      ),
       decodingIsWrong: true,
     };
   }
@@ -89,7 +92,7 @@ export async function compareHashes(
   if (differing.length > 0 && agreeing.length === 0) {
     // No member confirms our rows and the source did not answer, so the fault may be ours.
     return {
-      ...unprovenVerdict(
+      ...unverifiedVerdict(
         `the decoded rows do not match the hash of any voter (compared with ${formatMemberNames(differing)})`,
         hashes,
       ),
@@ -101,16 +104,16 @@ export async function compareHashes(
       proof: 'mismatch',
       reason: `the members of the cluster do not hold the same data: the data in ${formatMemberNames(differing)} differs from the snapshot and ${formatMemberNames(agreeing)}`,
       hashKV: hashes,
-      silent,
+      silent: unansweredVoters,
       decodingIsWrong: false,
     };
   }
-  const failures = silent.map(({ member: { name, id }, why: each }) => `${name || id}: ${each}`);
-  const why = failures.length === 0 ? '' : ` (${failures.join('; ')})`;
+  const failures = unansweredVoters.map(({ member: { name, id }, why: each }) => `${name || id}: ${each}`);
+  const failureDetails = failures.length === 0 ? '' : ` (${failures.join('; ')})`;
   if (source === undefined)
-    return unprovenVerdict(`the member that was read gave no hash to compare${why}`, hashes);
+    return unverifiedVerdict(`the member that was read gave no hash to compare${failureDetails}`, hashes);
   if (answers.some(({ member }) => member.isProxy === true))
-    return unprovenVerdict(
+    return unverifiedVerdict(
       "it was read through etcd's grpc-proxy, which hides the members that could confirm it",
       hashes,
     );
@@ -118,15 +121,21 @@ export async function compareHashes(
   if (hashes.length < quorum) {
     const scope =
       basis.scope === 'source' ? ': only the member that was read was asked (--proof source)' : '';
-    return unprovenVerdict(
-      `${hashes.length} of ${basis.voters} voters confirmed it, ${quorum} are needed${scope}${why}`,
+    return unverifiedVerdict(
+      `${hashes.length} of ${basis.voters} voters confirmed it, ${quorum} are needed${scope}${failureDetails}`,
       hashes,
     );
   }
-  return { proof: 'proven', reason: undefined, hashKV: hashes, silent, decodingIsWrong: false };
+  return {
+    proof: 'proven',
+    reason: undefined,
+    hashKV: hashes,
+    silent: unansweredVoters,
+    decodingIsWrong: false,
+  };
 }
 
-export function unprovenVerdict(reason: string, hashes: readonly HashAnswer[]): Verdict {
+export function unverifiedVerdict(reason: string, hashes: readonly HashAnswer[]): Verdict {
   return { proof: 'unproven', reason, hashKV: hashes, decodingIsWrong: false };
 }
 

@@ -71,8 +71,8 @@ export interface AskOptions {
  */
 export async function requestMemberHashes(options: AskOptions): Promise<MemberAnswer[]> {
   const { client, source, compacted, begun, signal } = options;
-  const asked = selectVoters(options);
-  if (asked.length === 0) return [];
+  const voters = selectVoters(options);
+  if (voters.length === 0) return [];
   const answers = new Map<Member, MemberHash | EtcdError>();
   const askAll = async (members: readonly Member[], question: HashRequest): Promise<void> => {
     await runStaggered(members, begun + ASKED_WITHIN_MS, async (member) => {
@@ -83,7 +83,7 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
   };
   const revision = BigInt(Math.max(FIRST_REVISION, options.revision));
   const requestAtRevision: HashRequest = (member) => requestHashWithRetry(client, member, revision);
-  await askAll(asked, requestAtRevision);
+  await askAll(voters, requestAtRevision);
 
   const level = await compacted();
   const askedForPresent = new Set<Member>();
@@ -103,12 +103,12 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
   };
   const end = Date.now() + CATCH_UP_MS;
   for (let pause = 0; signal?.aborted !== true && Date.now() <= end; pause = pause * 2 || PAUSE_MS) {
-    const late = asked.filter((member) => !needsNoRetry(member));
-    if (late.length === 0) break;
+    const membersToRetry = voters.filter((member) => !needsNoRetry(member));
+    if (membersToRetry.length === 0) break;
     await new Promise((resolve) => setTimeout(resolve, pause));
-    await askAll(late, requestAgain);
+    await askAll(membersToRetry, requestAgain);
   }
-  return asked.flatMap((member) => {
+  return voters.flatMap((member) => {
     const answer = answers.get(member);
     return answer === undefined ? [] : [{ member, source: member.id === source.id, answer }];
   });
@@ -217,13 +217,13 @@ async function runStaggered<Item, Result>(
 ): Promise<Result[]> {
   const all: Promise<Result>[] = [];
   for (const [at, item] of items.entries()) {
-    const working = work(item);
+    const task = work(item);
     // A failure is thrown by `Promise.all` below.
-    working.catch(() => undefined);
-    all.push(working);
+    task.catch(() => undefined);
+    all.push(task);
     const share = (end - Date.now()) / (items.length - at);
     if (at < items.length - 1)
-      await withTimeoutOr(working, Math.max(0, Math.min(MAX_WAIT_PER_MEMBER_MS, share)), () => undefined);
+      await withTimeoutOr(task, Math.max(0, Math.min(MAX_WAIT_PER_MEMBER_MS, share)), () => undefined);
   }
   return Promise.all(all);
 }

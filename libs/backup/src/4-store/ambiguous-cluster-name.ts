@@ -63,13 +63,13 @@ export async function chooseParentFromSameCluster(
     newest.etcd.clusterId === undefined ? await findLastBackup(cluster, read.listing.snapshots) : newest;
   if (latest === undefined || latest.etcd.clusterId === clusterId) return read;
   if (latest.insteadOf !== undefined) {
-    const certain = await readFirstReadableParent(cluster, [{ id: latest.insteadOf }], read, warn);
-    return certain.snapshot === undefined ? read : { ...certain, ambiguous: latest };
+    const unambiguousParent = await readFirstReadableParent(cluster, [{ id: latest.insteadOf }], read, warn);
+    return unambiguousParent.snapshot === undefined ? read : { ...unambiguousParent, ambiguous: latest };
   }
   const before = read.listing.snapshots.filter((id) => id < latest.id);
-  const own = await findLastBackup(cluster, before, clusterId);
-  if (own === undefined) return read;
-  const parent = await readFirstReadableParent(cluster, [{ id: own.id }], read, warn);
+  const ownBackup = await findLastBackup(cluster, before, clusterId);
+  if (ownBackup === undefined) return read;
+  const parent = await readFirstReadableParent(cluster, [{ id: ownBackup.id }], read, warn);
   return parent.snapshot === undefined ? read : { ...parent, rival: latest };
 }
 
@@ -126,16 +126,21 @@ export async function findLastUnambiguousSnapshotId(
     return ((await descendsFrom(rival.id, rival)) ?? isSwitchBack) ? undefined : rival.id;
   }
   if (insteadOf === undefined) return descends ? undefined : previous.id;
-  const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
-  if (descends && (await hasClaimExpired(cluster, insteadOf, certain, newcomer, listing.snapshots)))
+  const unambiguousSnapshot = await ignoreObjectError(readSummary(cluster, insteadOf));
+  if (
+    descends &&
+    (await hasClaimExpired(cluster, insteadOf, unambiguousSnapshot, newcomer, listing.snapshots))
+  )
     return undefined;
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
-  const overlap = certain && (await newcomer.compareRows(certain));
+  const overlap = unambiguousSnapshot && (await newcomer.compareRows(unambiguousSnapshot));
   // If that snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only if the two share rows.
   const dependsOnFile = overlap === undefined && previous.source === 'file';
   if (dependsOnFile && (await newcomer.compareRows(previous))?.sharedRows === 0) return undefined;
-  return overlap !== undefined && isRestoredFrom(newcomer, certain!, overlap) ? undefined : insteadOf;
+  return overlap !== undefined && isRestoredFrom(newcomer, unambiguousSnapshot!, overlap)
+    ? undefined
+    : insteadOf;
 }
 
 /**
@@ -156,17 +161,17 @@ export async function findOvertakenBackup(
   return earlier?.parent === undefined ? earlier : undefined;
 }
 
-/** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `overtaken`, so a lower Raft index shows a rollback in between. */
+/** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `overtakenBackup`, so a lower Raft index shows a rollback in between. */
 export function compareWithOvertakenBackup(
   cluster: Cluster,
   newcomer: Newcomer,
   previous: SnapshotSummary,
-  overtaken: SnapshotSummary,
+  overtakenBackup: SnapshotSummary,
   listing: OwnParent['listing'],
 ): Promise<string | undefined> {
   const isRolledBack =
-    newcomer.isRolledBack || (previous.etcd.raftIndex ?? Infinity) < (overtaken.etcd.raftIndex ?? 0);
-  return findLastUnambiguousSnapshotId(cluster, { ...newcomer, isRolledBack }, overtaken, { listing });
+    newcomer.isRolledBack || (previous.etcd.raftIndex ?? Infinity) < (overtakenBackup.etcd.raftIndex ?? 0);
+  return findLastUnambiguousSnapshotId(cluster, { ...newcomer, isRolledBack }, overtakenBackup, { listing });
 }
 
 /** Whether the rival's backup was a switch back too, so that it built on its own earlier snapshot. */
@@ -259,14 +264,14 @@ function mayDescendFrom(newcomer: Newcomer, earlier: SnapshotSummary, overlap: R
   return sharedRows > 0 || (olderRows === 0 && compactRevision >= storedRevision);
 }
 
-/** @param certain the snapshot that `insteadOf` names */
+/** @param unambiguousId the snapshot that `insteadOf` names */
 export async function warnAboutAmbiguousName(
   { cluster, warn }: Observer & { readonly cluster: Cluster },
   { clusterName: name, etcd }: { readonly clusterName: string; readonly etcd: SnapshotSummary['etcd'] },
-  certain: string,
+  unambiguousId: string,
   snapshotIds: readonly string[],
 ): Promise<void> {
-  const earlier = await findLastUnambiguousBackup(cluster, snapshotIds, certain);
+  const earlier = await findLastUnambiguousBackup(cluster, snapshotIds, unambiguousId);
   if (earlier !== undefined && isSameEtcd(earlier, { etcd })) {
     const command = suggestCommand('recover', [earlier.id], { cluster: name, time: 'now' });
     warn?.(
@@ -277,7 +282,7 @@ export async function warnAboutAmbiguousName(
   }
   const orLoss = earlier === undefined ? ', or etcd may have lost its data' : '';
   warn?.(
-    `the name ${name} may refer to two clusters${orLoss}: this snapshot does not continue snapshot ${certain}. Both are kept, and \`restore latest\` asks which one you mean. ` +
+    `the name ${name} may refer to two clusters${orLoss}: this snapshot does not continue snapshot ${unambiguousId}. Both are kept, and \`restore latest\` asks which one you mean. ` +
       `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run one backup with --new-cluster`,
   );
 }

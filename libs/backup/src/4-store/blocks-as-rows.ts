@@ -59,13 +59,13 @@ async function addBlocks(
 ): Promise<void> {
   const yieldIfDue = createEventLoopYielder(signal);
   const hash = createRowHasher(idKey);
-  const whole = createHash('sha256');
+  const fileHash = createHash('sha256');
   const block = Buffer.allocUnsafe(BLOCK_SIZE);
   for (let number = 0; number * BLOCK_SIZE < size; number++) {
     await yieldIfDue();
     const length = Math.min(BLOCK_SIZE, size - number * BLOCK_SIZE);
     readFully(spool, block.subarray(0, length), number * BLOCK_SIZE);
-    whole.update(block.subarray(0, length));
+    fileHash.update(block.subarray(0, length));
     const { batch, index } = log.append();
     const u = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = number;
@@ -76,5 +76,5 @@ async function addBlocks(
     batch.u32[u + FLAGS] = 0;
     hash(block, 0, length, batch.bytes, (u + HASH) * 4);
   }
-  if (whole.digest('hex') !== sha256) throw corruptSpoolError();
+  if (fileHash.digest('hex') !== sha256) throw corruptSpoolError();
 }

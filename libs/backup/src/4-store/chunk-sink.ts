@@ -61,31 +61,33 @@ const MAX_UPLOAD_BYTES = 16 * 1024 * 1024;
 export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads): LocalSink {
   const stored: (StoredChunk | undefined)[] = [];
   const underWay = new Set<Promise<void>>();
-  let making = 0;
+  let chunksBeingMade = 0;
   let sending = 0;
   let sendingBytes = 0;
   let failure: { readonly error: unknown } | undefined;
   /** Resolves when one of the counters above has decreased. */
-  let room = Promise.withResolvers<undefined>();
+  let capacityFreed = Promise.withResolvers<undefined>();
 
   const isFull = (): boolean =>
-    making >= MAX_CONCURRENT_BUILDS || sending >= MAX_CONCURRENT_UPLOADS || sendingBytes >= MAX_UPLOAD_BYTES;
+    chunksBeingMade >= MAX_CONCURRENT_BUILDS ||
+    sending >= MAX_CONCURRENT_UPLOADS ||
+    sendingBytes >= MAX_UPLOAD_BYTES;
   const wakeWaitingWriters = (): void => {
-    room.resolve(undefined);
-    room = Promise.withResolvers();
+    capacityFreed.resolve(undefined);
+    capacityFreed = Promise.withResolvers();
   };
 
   const buildChunk = async (job: ChunkJob): Promise<StoredChunk> => {
-    making += 1;
-    let made: MadeChunk;
+    chunksBeingMade += 1;
+    let madeChunk: MadeChunk;
     try {
-      made = await threads.makeChunk(job);
+      madeChunk = await threads.makeChunk(job);
     } finally {
-      making -= 1;
+      chunksBeingMade -= 1;
       wakeWaitingWriters();
     }
     // A waiting `put` resumes only after the counters below have been updated.
-    const { digest, bytes } = made;
+    const { digest, bytes } = madeChunk;
     const { length: size } = bytes;
     sending += 1;
     sendingBytes += size;
@@ -116,7 +118,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
       );
       underWay.add(settled);
       void settled.then(() => underWay.delete(settled));
-      while (isFull()) await room.promise;
+      while (isFull()) await capacityFreed.promise;
       return { sequence, stored: storing };
     },
     async drain() {

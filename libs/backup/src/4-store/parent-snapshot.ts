@@ -64,12 +64,12 @@ export async function readParent(
   warn: (warning: string) => void,
   madeAt?: Date,
 ): Promise<ReadParent> {
-  const begun = new Date();
+  const startTime = new Date();
   const listing = await listClusterObjects(cluster);
   await requireCurrentEpoch(cluster, {
     epochs: listing.markers.epoch,
     isFirstSnapshot: listing.snapshots.length === 0,
-    begun,
+    begun: startTime,
     now: new Date(),
     warn,
   });
@@ -103,7 +103,7 @@ export async function readFirstReadableParent(
   { listing, damaged }: Pick<ReadParent, 'listing' | 'damaged'>,
   warn: (warning: string) => void,
 ): Promise<ReadParent> {
-  const nothing = { listing, damaged, intactChunks: new Map(), intactTables: new Map() };
+  const emptyParent = { listing, damaged, intactChunks: new Map(), intactTables: new Map() };
   for (const { id, content } of candidates) {
     try {
       const snapshot = await applyReplacements(
@@ -115,12 +115,12 @@ export async function readFirstReadableParent(
       if (detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id)) === 'after') continue;
       if (epoch !== cluster.ring.epoch) {
         warn(`the keys were rotated since snapshot ${id}: everything is stored again under the new ones`);
-        return { ...nothing, snapshot, isOfOurEpoch: false };
+        return { ...emptyParent, snapshot, isOfOurEpoch: false };
       }
       const findIntact = (kind: NeededObject['kind']) =>
         findIntactObjects(snapshot.record.needs, kind, listing, damaged);
       return {
-        ...nothing,
+        ...emptyParent,
         snapshot,
         isOfOurEpoch: true,
         intactChunks: findIntact('chunk'),
@@ -131,7 +131,7 @@ export async function readFirstReadableParent(
       warn(`snapshot ${id} cannot be used as the parent: ${error.message}`);
     }
   }
-  return { ...nothing, isOfOurEpoch: true };
+  return { ...emptyParent, isOfOurEpoch: true };
 }
 
 /**
@@ -143,9 +143,9 @@ async function applyReplacements(
   { record, summary, map }: SnapshotContent,
   { markers }: ClusterListing,
 ): Promise<SnapshotContent> {
-  const standIns = await readReplacements(cluster, markers.replaced, { needs: record.needs });
-  const { needs } = applyReplacementsToNeeds(record.needs, standIns);
-  return { record: { ...record, needs }, summary, map: applyReplacementsToMap(map, standIns) };
+  const replacements = await readReplacements(cluster, markers.replaced, { needs: record.needs });
+  const { needs } = applyReplacementsToNeeds(record.needs, replacements);
+  return { record: { ...record, needs }, summary, map: applyReplacementsToMap(map, replacements) };
 }
 
 /**
@@ -196,15 +196,16 @@ export function selectReusableParentChunks(
  */
 function findIntactObjects(
   needs: readonly NeededObject[],
-  wanted: NeededObject['kind'],
+  requestedKind: NeededObject['kind'],
   { chunks, tables }: ClusterListing,
   damaged: ReadonlySet<string>,
 ): Map<string, number> {
-  const listed = wanted === 'chunk' ? chunks : tables;
+  const listed = requestedKind === 'chunk' ? chunks : tables;
   return new Map(
     needs
       .filter(
-        ({ kind, digest, size }) => kind === wanted && listed.get(digest) === size && !damaged.has(digest),
+        ({ kind, digest, size }) =>
+          kind === requestedKind && listed.get(digest) === size && !damaged.has(digest),
       )
       .map(({ digest, size }) => [digest, size]),
   );
@@ -221,9 +222,10 @@ export function findChunksInMinimumStorage(
   { classes }: Pick<ClusterListing, 'classes'>,
   now = new Date(),
 ): ReadonlySet<string> {
-  const young = new Set<string>();
+  const youngDigests = new Set<string>();
   for (const [digest, { storageClass, modified }] of classes) {
-    if (now.getTime() - modified.getTime() < minimumStorageDays(storageClass) * DAY_MS) young.add(digest);
+    if (now.getTime() - modified.getTime() < minimumStorageDays(storageClass) * DAY_MS)
+      youngDigests.add(digest);
   }
-  return young;
+  return youngDigests;
 }

@@ -40,8 +40,8 @@ export function rebuildBuckets(
   compactRevision: number,
   leases: ReadonlyMap<bigint, number>,
 ): PlainBucket[] {
-  const findBucketSequence = (wanted: string): bigint =>
-    BigInt(buckets.find(({ name }) => name === wanted)?.sequence ?? '0');
+  const findBucketSequence = (bucketName: string): bigint =>
+    BigInt(buckets.find(({ name }) => name === bucketName)?.sequence ?? '0');
   return [
     {
       name: Buffer.from(LEASE),
@@ -78,14 +78,14 @@ interface KeyRows {
 /** Computes the bucket counts and the status hash of a snapshot that reuses some of its parent's buckets. */
 export function summarizeBuckets(
   parent: { readonly basis: Basis; readonly buckets: SnapshotSummary['buckets'] },
-  made: readonly PlainBucket[],
+  rebuiltBuckets: readonly PlainBucket[],
   key: KeyRows,
 ): Pick<SnapshotSummary, 'buckets' | 'statusHash'> {
   const status = new StatusHash();
   const buckets = parent.buckets.map((before) => {
     const { name, sequence } = before;
     status.addBucket(Buffer.from(name, 'latin1'));
-    const rows = made.find((each) => toLatin1(each.name) === name)?.rows;
+    const rows = rebuiltBuckets.find((each) => toLatin1(each.name) === name)?.rows;
     if (rows !== undefined) {
       for (const row of rows) status.addRow(row.key, row.value);
       const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0);

@@ -82,16 +82,16 @@ function countRowsUpTo(
   rows: RowSequence,
   revision: number,
 ): { readonly count: number; readonly placeholders: number; readonly last: number } {
-  const found = { count: 0, placeholders: 0, last: 0 };
+  const tally = { count: 0, placeholders: 0, last: 0 };
   for (const { f64, u32, count } of rows.batches()) {
     for (let row = 0; row < count; row++) {
-      if (f64[row * ROW_F64 + MAIN]! > revision) return found;
-      found.last = f64[row * ROW_F64 + MAIN]!;
-      found.count++;
-      if (isPlaceholder(u32, row)) found.placeholders++;
+      if (f64[row * ROW_F64 + MAIN]! > revision) return tally;
+      tally.last = f64[row * ROW_F64 + MAIN]!;
+      tally.count++;
+      if (isPlaceholder(u32, row)) tally.placeholders++;
     }
   }
-  return found;
+  return tally;
 }
 
 /** Deletions and placeholders do not count as shared, because unrelated histories can have the same ones. */
@@ -105,7 +105,7 @@ async function findSharedRows(
   const { map } = await resolveSnapshot({ cluster, id, markers });
   const blocks = iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables));
   const yieldIfDue = createEventLoopYielder(signal);
-  const found = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
+  const overlap = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
   const readBlock = async () => {
     const next = await blocks.next();
     return next.done === true ? undefined : next.value;
@@ -115,22 +115,22 @@ async function findSharedRows(
     await yieldIfDue();
     for (let row = 0; row < count; row++) {
       const [main, sub] = [f64[row * ROW_F64 + MAIN]!, u32[row * ROW_U32 + SUB]!];
-      if (main > revision) return found;
-      if ((u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) found.olderRows++;
+      if (main > revision) return overlap;
+      if ((u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) overlap.olderRows++;
       const order = (): number => (block ? block.main[index]! - main || block.sub[index]! - sub : 1);
       while (block && (index >= block.count || order() < 0))
         if (++index >= block.count) [block, index] = [await readBlock(), 0];
       // A member may not have finished a compaction, so an additional old row proves nothing.
-      if (!block || order() > 0) found.hasDiverged ||= main > compactRevision;
-      else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) found.hasDiverged = true;
+      if (!block || order() > 0) overlap.hasDiverged ||= main > compactRevision;
+      else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) overlap.hasDiverged = true;
       else if (block.tombstone[index] === 0) {
-        found.sharedRevision = main;
-        if (isPlaceholder(u32, row)) found.olderRows--;
-        else found.sharedRows++;
+        overlap.sharedRevision = main;
+        if (isPlaceholder(u32, row)) overlap.olderRows--;
+        else overlap.sharedRows++;
       }
     }
   }
-  return found;
+  return overlap;
 }
 
 /** Like `compareRows`, but asks the change log after the snapshot if the snapshot itself shares no row. */

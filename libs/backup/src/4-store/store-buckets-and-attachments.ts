@@ -30,12 +30,12 @@ export async function storeAttachments(
   let added = 0;
   for (const { name, bytes, mode, wholePath, linkTo, encrypted } of files) {
     const sha256 = hash('sha256', bytes, 'hex');
-    const known = parent?.attachments.find(
+    const parentAttachment = parent?.attachments.find(
       (each) => each.name === name && each.sha256 === sha256 && each.size === bytes.length,
     );
-    if (known?.chunks.every((digest) => intactChunks.has(digest))) {
-      for (const digest of known.chunks) sizes.set(digest, intactChunks.get(digest)!);
-      attachments.push({ ...known, mode, wholePath, linkTo, encrypted });
+    if (parentAttachment?.chunks.every((digest) => intactChunks.has(digest))) {
+      for (const digest of parentAttachment.chunks) sizes.set(digest, intactChunks.get(digest)!);
+      attachments.push({ ...parentAttachment, mode, wholePath, linkTo, encrypted });
       continue;
     }
     const chunks: string[] = [];

@@ -89,7 +89,7 @@ export async function storeAddedRows(
   }
   return {
     ...(await writer.finish()),
-    kept: uses.filter((use) => use.rows > 0).map(withLiveMap),
+    kept: uses.filter((chunkUse) => chunkUse.rows > 0).map(withLiveMap),
     newRows,
     knownRows: known,
     rewrittenRows: 0,
@@ -116,15 +116,15 @@ function createRowsJobFactory({
 }
 
 function createStoreProgressTracker({ progress }: Observer): {
-  readonly matched: (found: MatchedCounts) => void;
+  readonly matched: (matchedCounts: MatchedCounts) => void;
   readonly chunk: (stored: { rows: number; bytes: number }) => void;
 } {
   let counts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
   const done = { rows: 0, bytes: 0 };
   const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...done });
   return {
-    matched(found) {
-      counts = found;
+    matched(matchedCounts) {
+      counts = matchedCounts;
       emitProgress();
     },
     chunk({ rows, bytes }) {

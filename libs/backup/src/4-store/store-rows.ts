@@ -50,7 +50,7 @@ interface StoreRowsOptions extends ChunkWriterOptions {
   readonly young?: ReadonlySet<string> | undefined;
   readonly warn?: ((sentence: string) => void) | undefined;
   /** Called once, when the rows have been compared with the parent's. */
-  readonly onMatched?: ((found: MatchedCounts) => void) | undefined;
+  readonly onMatched?: ((matchedCounts: MatchedCounts) => void) | undefined;
 }
 
 export interface MatchedCounts {
@@ -84,7 +84,7 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   const { parent, uses, newRows, newBytes } = await findRowsInParent(options, loadTable);
   const policy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
   const rewrite = chunksToRewrite(uses, newBytes, policy, (digest) => options.young?.has(digest) === true);
-  const rewrittenRows = uses.reduce((sum, use, i) => sum + (rewrite[i] ? use.rows : 0), 0);
+  const rewrittenRows = uses.reduce((sum, tracker, i) => sum + (rewrite[i] ? tracker.rows : 0), 0);
   const knownRows = rows.count - newRows;
   options.onMatched?.({ newRows, knownRows, rowsToStore: newRows + rewrittenRows });
 
@@ -185,7 +185,7 @@ async function matchRowsWithParent(
 }
 
 function selectKeptChunks(uses: readonly ChunkUse[], rewrite: readonly boolean[]): RowChunk[] {
-  return uses.filter((use, i) => use.rows > 0 && !rewrite[i]).map(withLiveMap);
+  return uses.filter((tracker, i) => tracker.rows > 0 && !rewrite[i]).map(withLiveMap);
 }
 
 /**
@@ -274,11 +274,11 @@ export class ChunkWriter {
   async #write(cut: CutChunk): Promise<void> {
     const { sink, jobOf, signal } = this.#options;
     this.#throwFailure();
-    const putting = sink.put(jobOf(cut));
+    const pendingPut = sink.put(jobOf(cut));
     // Avoid an unhandled rejection if the backup is aborted before the sink answers.
-    putting.then(({ stored: later }) => later.catch(() => undefined)).catch(() => undefined);
+    pendingPut.then(({ stored: later }) => later.catch(() => undefined)).catch(() => undefined);
     const columns = encodeColumns(cut.rows, 0, cut.rows.count);
-    const { sequence, stored } = await unlessAborted(putting, signal);
+    const { sequence, stored } = await unlessAborted(pendingPut, signal);
     const section: Pending = {
       sequence,
       stored: undefined,

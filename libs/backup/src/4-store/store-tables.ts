@@ -27,12 +27,12 @@ interface StoredTables {
  */
 export async function storeTables(
   cluster: Cluster,
-  kept: readonly RowChunk[],
+  keptChunks: readonly RowChunk[],
   written: readonly TableSection[],
   tableSizes: ReadonlyMap<string, number>,
   loadTable: LoadTable,
 ): Promise<StoredTables> {
-  const byTable = Map.groupBy(kept, (chunk) => chunk.table);
+  const byTable = Map.groupBy(keptChunks, (chunk) => chunk.table);
   const tables = [...byTable].map(([digest, chunks]) => ({
     digest,
     chunks,
@@ -55,9 +55,9 @@ export async function storeTables(
   const toWrite = [...merged.flat(), ...written.map((section) => ({ section, live: undefined }))];
   toWrite.sort((a, b) => compareByRevision(a.section, b.section));
 
-  const staying = tables.filter((_, i) => !merge.has(i));
-  const rowChunks: RowChunk[] = staying.flatMap(({ chunks }) => chunks);
-  const list = staying.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
+  const keptTables = tables.filter((_, i) => !merge.has(i));
+  const rowChunks: RowChunk[] = keptTables.flatMap(({ chunks }) => chunks);
+  const list = keptTables.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
   let added = 0;
   for (const group of groupIntoTables(toWrite)) {
     const table = encryptTable(

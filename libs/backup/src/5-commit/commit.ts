@@ -54,8 +54,8 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   const needs = listNeededObjects(map, attachmentSizes);
   const { parts, summary: final } = encryptRecordWithSize(cluster, summary, map, needs);
   if ((await putObject(cluster.store, snapshotName(cluster.id, summary.id), parts)) === 'exists') {
-    const theirs = await confirmExistingSnapshot(cluster, summary.id);
-    if (theirs !== undefined) return theirs;
+    const existingSnapshot = await confirmExistingSnapshot(cluster, summary.id);
+    if (existingSnapshot !== undefined) return existingSnapshot;
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
   const since = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
@@ -111,8 +111,14 @@ function encryptRecordWithSize(
 ) {
   const draft = encryptRecord(cluster.ring, cluster.id, summary, map, needs);
   const size = draft.reduce((sum, part) => sum + part.length, 0);
-  const counted = { ...summary, bytes: { ...summary.bytes, added: summary.bytes.added + size } };
-  return { parts: encryptRecord(cluster.ring, cluster.id, counted, map, needs), summary: counted };
+  const summaryWithRecordSize = {
+    ...summary,
+    bytes: { ...summary.bytes, added: summary.bytes.added + size },
+  };
+  return {
+    parts: encryptRecord(cluster.ring, cluster.id, summaryWithRecordSize, map, needs),
+    summary: summaryWithRecordSize,
+  };
 }
 
 interface CompleteOptions extends ListAfterCommitOptions {

@@ -55,11 +55,11 @@ export interface RecordOptions extends Observer {
   readonly intake: Pick<Intake, 'size' | 'sha256' | 'trailer'>;
   readonly facts: SnapshotFacts;
   /** True for a copy, which was already compared with its predecessor when it was first taken. */
-  readonly judgedBefore?: boolean | undefined;
+  readonly isAlreadyCompared?: boolean | undefined;
   /** The user has declared that the name now refers to this cluster. */
   readonly isNewCluster?: boolean | undefined;
   /** Whether to verify the change log against the rows that etcd still has. */
-  readonly isFollowed?: boolean | undefined;
+  readonly verifyChangeLog?: boolean | undefined;
   /** Set for a backup of a live cluster, whose timeline has to be detected. */
   readonly readClusterRevision?: ObservedState['readClusterRevision'] | undefined;
   /** How far the store's clock is ahead of this host's, in milliseconds. */
@@ -72,7 +72,7 @@ export interface RecordOptions extends Observer {
   readonly signal: AbortSignal | undefined;
 }
 
-interface Found {
+interface ScannedContent {
   readonly encoding: SnapshotSummary['encoding'];
   readonly revision: number;
   readonly compactRevision: number;
@@ -101,7 +101,7 @@ export async function draftRecord(
   options: RecordOptions,
   parent: ChosenParent,
   stored: StoredRowsResult,
-  found: Found,
+  scannedContent: ScannedContent,
 ): Promise<SnapshotDraft> {
   const { cluster, startedAt, signal } = options;
   const isLive = options.readClusterRevision !== undefined;
@@ -109,24 +109,33 @@ export async function draftRecord(
     storeAttachments(cluster, options.attachments, parent),
     isLive ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal) : undefined,
   ]);
-  const compareRows = createRowComparison(cluster, found.sequence, parent, stored, signal);
-  const link = await linkToStoredHistory(options, end, compareRows, found);
+  const compareRows = createRowComparison(cluster, scannedContent.sequence, parent, stored, signal);
+  const link = await linkToStoredHistory(options, end, compareRows, scannedContent);
   const etcd = { ...options.facts.etcd, ...link };
   const clockOffsetMs = await options.clockOffset;
-  const last = findCheckpoints(found.sequence, found.compactRevision, new Set([found.revision])).get(
-    found.revision,
+  const last = findCheckpoints(
+    scannedContent.sequence,
+    scannedContent.compactRevision,
+    new Set([scannedContent.revision]),
+  ).get(scannedContent.revision);
+  const insteadOf = await resolveUnambiguousSnapshot(
+    options,
+    parent,
+    { end, link, compareRows },
+    scannedContent,
   );
-  const insteadOf = await resolveUnambiguousSnapshot(options, parent, { end, link, compareRows }, found);
-  if (options.isFollowed === true) await compareChangeLogWithSnapshot(options, etcd, found);
-  if (options.judgedBefore !== true) {
-    warnIfRowCountHalved(options, parent.summary, found);
+  if (options.verifyChangeLog === true) await compareChangeLogWithSnapshot(options, etcd, scannedContent);
+  if (options.isAlreadyCompared !== true) {
+    warnIfRowCountHalved(options, parent.summary, scannedContent);
     // A concurrent backup may have stored a higher revision of the same history.
     const isLinked =
-      (link?.linkedRevision ?? 0) > 0 && found.verdict.proof === 'proven' && parent.read.rival === undefined;
+      (link?.linkedRevision ?? 0) > 0 &&
+      scannedContent.verdict.proof === 'proven' &&
+      parent.read.rival === undefined;
     if (insteadOf !== undefined)
       await warnAboutAmbiguousName(options, options.facts, insteadOf, parent.listing.snapshots);
     else if (!isLinked)
-      warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, found);
+      warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, scannedContent);
   }
   options.signal?.throwIfAborted();
   const { time, isDoubted } = options.facts;
@@ -134,7 +143,7 @@ export async function draftRecord(
   const idTime = isLive ? await sortAfterCorruptRecord(cluster, parent.listing.snapshots, afterParent) : time;
   const id = await newSnapshotId(cluster, parent.listing.snapshots, {
     time: idTime,
-    revision: found.revision,
+    revision: scannedContent.revision,
     isDoubted,
   });
 
@@ -150,7 +159,7 @@ export async function draftRecord(
     epoch: cluster.ring.epoch,
     startedAt,
     summary: {
-      ...buildSummary(id, options, parent, stored, found, attached),
+      ...buildSummary(id, options, parent, stored, scannedContent, attached),
       etcd,
       lastRowCrc: last?.firstRow,
       laterRowsCrc: last?.laterRows,
@@ -164,7 +173,7 @@ export async function draftRecord(
     rowChunks,
     tables,
     sections: stored.sections,
-    bucketChunks: [...(found.keptBucketChunks ?? []), ...found.bucketChunks],
+    bucketChunks: [...(scannedContent.keptBucketChunks ?? []), ...scannedContent.bucketChunks],
     attachmentChunks: [...attached.sizes].map(([digest, size]) => ({ digest, size })),
     newestConfig: parent.listing.configs.at(-1),
   };
@@ -175,7 +184,7 @@ async function linkToStoredHistory(
   { cluster, facts: { etcd }, readClusterRevision, startedAt, clockOffset }: RecordOptions,
   end: HistoryEnd | undefined,
   compareRows: CompareRows,
-  { revision, compactRevision, sequence, verdict }: Found,
+  { revision, compactRevision, sequence, verdict }: ScannedContent,
 ): Promise<TimelineLink | undefined> {
   if (readClusterRevision === undefined) return undefined;
   return detectTimeline(end, {
@@ -195,10 +204,10 @@ async function linkToStoredHistory(
 async function compareChangeLogWithSnapshot(
   options: RecordOptions,
   etcd: SnapshotSummary['etcd'],
-  found: Found,
+  scannedContent: ScannedContent,
 ): Promise<void> {
   const { cluster, facts, signal } = options;
-  const { sequence: rows, revision, compactRevision } = found;
+  const { sequence: rows, revision, compactRevision } = scannedContent;
   if (rows === undefined) return;
   const observed = {
     etcdCluster: etcd.clusterId,
@@ -211,7 +220,7 @@ async function compareChangeLogWithSnapshot(
   for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observed, signal)) {
     // Retract only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
     // cluster was restored, which is when restore points are needed most.
-    const isWrong = hasSameLastRow && found.verdict.proof === 'proven';
+    const isWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
     const reason =
       `the change log from revision ${after + 1} to ${to} differs from the data in etcd` +
       (isWrong
@@ -232,23 +241,29 @@ async function compareChangeLogWithSnapshot(
  * ambiguous.
  */
 async function resolveUnambiguousSnapshot(
-  { cluster, facts, judgedBefore, isNewCluster, signal }: RecordOptions,
+  { cluster, facts, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
   parent: ChosenParent,
   {
     end,
     link,
     compareRows,
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
-  { revision, compactRevision, total: rows, sequence }: Found,
+  { revision, compactRevision, total: rows, sequence }: ScannedContent,
 ): Promise<string | undefined> {
   // An imported file says nothing about the cluster that the name stands for, if a snapshot of that cluster exists.
   const previous = end?.snapshot ?? parent.summary;
-  if (judgedBefore === true || isNewCluster === true || facts.isDoubted === true || previous === undefined)
+  if (
+    isAlreadyCompared === true ||
+    isNewCluster === true ||
+    facts.isDoubted === true ||
+    previous === undefined
+  )
     return undefined;
   const isContinued =
     link !== undefined && link.linkedRevision > 0 && link.timeline === previous.etcd.timeline;
-  const overtaken = await findOvertakenBackup(cluster, previous, parent.listing.snapshots);
-  if (isContinued && (previous.insteadOf ?? parent.read.rival ?? overtaken) === undefined) return undefined;
+  const overtakenBackup = await findOvertakenBackup(cluster, previous, parent.listing.snapshots);
+  if (isContinued && (previous.insteadOf ?? parent.read.rival ?? overtakenBackup) === undefined)
+    return undefined;
   const compareWithStored: CompareRows = (snapshot) =>
     sequence && end
       ? compareWithSnapshotAndChangeLog(
@@ -268,10 +283,13 @@ async function resolveUnambiguousSnapshot(
     rows,
     compareRows: compareWithStored,
   };
-  const certain =
+  const unambiguousId =
     (await findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read)) ??
-    (overtaken && (await compareWithOvertakenBackup(cluster, newcomer, previous, overtaken, parent.listing)));
-  return certain === undefined || (await isNewClusterConfirmed(cluster, certain)) ? undefined : certain;
+    (overtakenBackup &&
+      (await compareWithOvertakenBackup(cluster, newcomer, previous, overtakenBackup, parent.listing)));
+  return unambiguousId === undefined || (await isNewClusterConfirmed(cluster, unambiguousId))
+    ? undefined
+    : unambiguousId;
 }
 
 function buildSummary(
@@ -279,11 +297,11 @@ function buildSummary(
   options: RecordOptions,
   parent: Parent,
   stored: StoredRowsResult,
-  found: Found,
+  scannedContent: ScannedContent,
   attached: Awaited<ReturnType<typeof storeAttachments>>,
 ): SnapshotSummary {
   const { intake, facts } = options;
-  const { kubernetes, verdict } = found;
+  const { kubernetes, verdict } = scannedContent;
   return {
     format: 1,
     id,
@@ -291,31 +309,31 @@ function buildSummary(
     time: facts.time.toISOString(),
     source: facts.source,
     etcd: facts.etcd,
-    encoding: found.encoding,
-    opaqueReason: found.opaqueReason,
-    revision: found.revision,
-    compactRevision: found.compactRevision,
-    pageSize: found.pageSize,
-    rows: { total: found.total, new: stored.newRows },
-    buckets: found.buckets,
-    statusHash: found.statusHash,
+    encoding: scannedContent.encoding,
+    opaqueReason: scannedContent.opaqueReason,
+    revision: scannedContent.revision,
+    compactRevision: scannedContent.compactRevision,
+    pageSize: scannedContent.pageSize,
+    rows: { total: scannedContent.total, new: stored.newRows },
+    buckets: scannedContent.buckets,
+    statusHash: scannedContent.statusHash,
     stream: { bytes: intake.size, sha256: intake.sha256 },
     bytes: {
       stream: intake.size + (intake.trailer === undefined ? 0 : 32),
       added:
         sum(stored.tabled.map(({ objectSize }) => objectSize)) +
         sum([...stored.tables.values()]) +
-        sum(found.bucketChunks.map(({ size }) => size)) +
+        sum(scannedContent.bucketChunks.map(({ size }) => size)) +
         attached.added,
     },
     chunks: {
-      new: stored.tabled.length + stored.sections.length + found.bucketChunks.length,
+      new: stored.tabled.length + stored.sections.length + scannedContent.bucketChunks.length,
       total:
         stored.kept.length +
         stored.tabled.length +
         stored.sections.length +
-        found.bucketChunks.length +
-        (found.keptBucketChunks?.length ?? 0),
+        scannedContent.bucketChunks.length +
+        (scannedContent.keptBucketChunks?.length ?? 0),
     },
     hashKV: [...verdict.hashKV],
     proof: verdict.proof,
@@ -328,7 +346,7 @@ function buildSummary(
       prefixes: [...kubernetes.prefixes],
       encrypted: kubernetes.encrypted.map((each) => ({ ...each, resources: [...each.resources] })),
     },
-    basis: found.basis,
+    basis: scannedContent.basis,
     warnings: [...options.warnings],
     durationMs: 0,
     tool: { name: 'etcd-kloset', version },

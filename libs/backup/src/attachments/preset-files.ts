@@ -43,11 +43,11 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
   const host: HostFiles = { root };
   const malformed: HostError[] = [];
   const { essential, usual, possible, named } = await resolvePresetPaths(preset, host, malformed);
-  const found = new Map<string, FoundFile>();
+  const filesByName = new Map<string, FoundFile>();
   const missing: string[] = [];
   for (const name of [...new Set([...essential, ...usual, ...named, ...possible])]) {
     const files = await listFiles(host, name, []);
-    for (const file of files) found.set(file.name, file);
+    for (const file of files) filesByName.set(file.name, file);
     if (files.length === 0 && !possible.includes(name)) missing.push(name);
   }
   const warnings = malformed.map(
@@ -59,7 +59,7 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
   }
   const lost = named.find((name) => missing.includes(name));
   if (lost !== undefined) throw missingApiServerFileError(root, lost);
-  const files = [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const files = [...filesByName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   requireWithinSizeLimit(files);
   return {
     files: await Promise.all(files.map(readFoundFile)),
@@ -93,21 +93,25 @@ async function resolvePresetPaths(
   }
 }
 
-/** @param inside the real paths of the enclosing folders, to detect symlink loops */
-async function listFiles(host: HostFiles, name: string, inside: readonly string[]): Promise<FoundFile[]> {
+/** @param ancestorPaths the real paths of the enclosing folders, to detect symlink loops */
+async function listFiles(
+  host: HostFiles,
+  name: string,
+  ancestorPaths: readonly string[],
+): Promise<FoundFile[]> {
   const place = await withReadErrors(path.join(host.root, name), () => resolveHostPath(host, name).here);
-  const found = await statIfExists(place);
-  if (found?.isFile() === true) {
-    const { mode, size } = found;
+  const stats = await statIfExists(place);
+  if (stats?.isFile() === true) {
+    const { mode, size } = stats;
     return [{ name, file: place, mode: mode & 0o777, size, linkTo: siblingLinkTarget(host, name, place) }];
   }
   // Sockets and pipes are skipped, because the programs that use them create them.
-  if (found?.isDirectory() !== true || inside.includes(place)) return [];
+  if (stats?.isDirectory() !== true || ancestorPaths.includes(place)) return [];
   const entries = await withReadErrors(place, () => readdir(place));
   requireOrdinaryFolder(place, entries);
   const files: FoundFile[] = [];
   for (const entry of entries.sort()) {
-    files.push(...(await listFiles(host, `${name}/${entry}`, [...inside, place])));
+    files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, place])));
   }
   return files;
 }
@@ -153,8 +157,12 @@ function permissionError(file: string, cause: unknown): Error {
   );
 }
 
-function wrongDistributionError(preset: AttachPreset, root: string, essential: readonly string[]): Error {
-  const paths = essential.map((name) => path.join(root, name)).join(', ');
+function wrongDistributionError(
+  preset: AttachPreset,
+  root: string,
+  essentialFiles: readonly string[],
+): Error {
+  const paths = essentialFiles.map((name) => path.join(root, name)).join(', ');
   return badAttachmentError(
     `this is not a control-plane host of ${preset}: there is no ${paths}`,
     'Pass the distribution that this host runs, or use --attach-root for the folder where its root file system is mounted.',

@@ -31,25 +31,25 @@ export async function readAttachedFiles(
   { attach = [], encryptedAttachments = [], attachPreset, attachRoot }: AttachOptions,
   { note, warn }: Observer,
 ): Promise<AttachmentFile[]> {
-  const named = readNamedFiles(attach);
-  for (const each of named) {
-    const odd = suspiciousAttachmentWarning(each);
-    if (odd !== undefined) warn?.(odd);
+  const namedFiles = readNamedFiles(attach);
+  for (const each of namedFiles) {
+    const warning = suspiciousAttachmentWarning(each);
+    if (warning !== undefined) warn?.(warning);
   }
   for (const { name, encrypted, mode = 0o600, wholePath, linkTo } of encryptedAttachments) {
-    if (named.some((file) => file.name === name))
+    if (namedFiles.some((file) => file.name === name))
       throw badAttachmentError(`two attachments are called ${name}`);
-    named.push({ name, bytes: encrypted, mode, wholePath, linkTo, encrypted: true });
+    namedFiles.push({ name, bytes: encrypted, mode, wholePath, linkTo, encrypted: true });
   }
-  if (attachPreset === undefined) return named;
+  if (attachPreset === undefined) return namedFiles;
   const { readPresetFiles } = await import('./preset-files.ts');
   const { files, missing, warnings } = await readPresetFiles(attachPreset, attachRoot);
   for (const warning of warnings) warn?.(warning);
   note?.(`files attached by the ${attachPreset} preset: ${files.length}`);
   if (missing.length > 0) note?.(`this host does not have ${missing.join(', ')}`);
-  const twice = named.find(({ name }) => files.some((file) => file.name === name));
-  if (twice !== undefined) throw badAttachmentError(`two attachments are called ${twice.name}`);
-  const all = [...named, ...files];
+  const duplicate = namedFiles.find(({ name }) => files.some((file) => file.name === name));
+  if (duplicate !== undefined) throw badAttachmentError(`two attachments are called ${duplicate.name}`);
+  const all = [...namedFiles, ...files];
   requireWithinSizeLimit(all.map(({ name, bytes }) => ({ name, size: bytes.length })));
   return all;
 }
@@ -61,14 +61,16 @@ export async function readAttachedFiles(
  * @throws SnapshotOperationError `backup.bad-attachment`
  */
 export function readNamedFiles(paths: readonly string[]): AttachmentFile[] {
-  const found = paths.flatMap((each) => listFiles(path.resolve(each), path.basename(path.resolve(each))));
+  const foundFiles = paths.flatMap((each) =>
+    listFiles(path.resolve(each), path.basename(path.resolve(each))),
+  );
   const names = new Set<string>();
-  for (const { name } of found) {
+  for (const { name } of foundFiles) {
     if (names.has(name)) throw badAttachmentError(`two attachments are called ${name}`);
     names.add(name);
   }
-  requireWithinSizeLimit(found);
-  return found.map(({ name, file, mode }) => {
+  requireWithinSizeLimit(foundFiles);
+  return foundFiles.map(({ name, file, mode }) => {
     return { name, mode, bytes: withReadErrors(file, () => readFileSync(file)) };
   });
 }
@@ -88,15 +90,15 @@ function listFiles(file: string, name: string): FoundFile[] {
     .filter((entry) => !entry.startsWith('..'))
     .sort()
     .flatMap((entry) => {
-      const below = path.join(file, entry);
+      const childPath = path.join(file, entry);
       // A symlink to a folder could form a loop.
       if (
-        withReadErrors(below, () => lstatSync(below)).isSymbolicLink() &&
-        withReadErrors(below, () => statSync(below)).isDirectory()
+        withReadErrors(childPath, () => lstatSync(childPath)).isSymbolicLink() &&
+        withReadErrors(childPath, () => statSync(childPath)).isDirectory()
       ) {
-        throw badAttachmentError(`${below} is a link to a folder: attach that folder separately`);
+        throw badAttachmentError(`${childPath} is a link to a folder: attach that folder separately`);
       }
-      return listFiles(below, `${name}/${entry}`);
+      return listFiles(childPath, `${name}/${entry}`);
     });
 }
 

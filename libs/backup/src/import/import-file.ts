@@ -24,7 +24,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type AttachOptions, readAttachedFiles } from '../attachments/read-attachments.ts';
-import { unprovenVerdict } from '../3-prove/compare-hashes.ts';
+import { unverifiedVerdict } from '../3-prove/compare-hashes.ts';
 import { createLocalSink } from '../4-store/chunk-sink.ts';
 import { type Intake, StreamIntake } from '../1-take/stream-intake.ts';
 import { renewKeyFileCopies, readParent } from '../4-store/parent-snapshot.ts';
@@ -129,7 +129,7 @@ export async function importSnapshot(
     const sink = createLocalSink(cluster, threads);
     const parent = readParent(cluster, warn, snapshotTime.time);
     // Awaited after the commit, so that a failure of the draft is reported first.
-    const keeping = renewKeyFileCopies(Promise.resolve(cluster), parent);
+    const keyFileRenewal = renewKeyFileCopies(Promise.resolve(cluster), parent);
     const { draft, loadTable } = await makeDraft({
       progress,
       note,
@@ -152,8 +152,9 @@ export async function importSnapshot(
         labels: options.labels ?? {},
       },
       prove: () =>
-        Promise.resolve(unprovenVerdict('it was imported from a file, so no cluster could verify it', [])),
-      opaqueVerdict: (reason) => unprovenVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
+        Promise.resolve(unverifiedVerdict('it was imported from a file, so no cluster could verify it', [])),
+      opaqueVerdict: (reason) =>
+        unverifiedVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
       isNewCluster: options.isNewCluster,
       warnings,
       attachments: [...attached, ...fromArchive],
@@ -167,7 +168,7 @@ export async function importSnapshot(
       loadTable,
       isNew: true,
     });
-    await keeping;
+    await keyFileRenewal;
     return { summary, madeAt: snapshotTime, packing: packed.packing };
   } catch (error) {
     throw preferAbortReason(error, signal);
@@ -189,22 +190,22 @@ async function ingestFile(
   let intake: StreamIntake | undefined;
   try {
     const { head } = await consumeFirstBytes(parts, HEAD_BYTES);
-    const least = minimumDatabaseSize(head, file);
+    const minimumBytes = minimumDatabaseSize(head, file);
     // Fail before reading gigabytes. For a compressed file, the size is known only at the end.
-    if (size !== undefined) requireNotTruncated(size, least, file, skipHashCheck);
-    const expected = size ?? least + TRAILER_BYTES;
+    if (size !== undefined) requireNotTruncated(size, minimumBytes, file, skipHashCheck);
+    const expected = size ?? minimumBytes + TRAILER_BYTES;
     intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected });
     const progress = throttleProgress(observer);
     let bytes = 0;
     for (let part: Uint8Array | undefined = head; part !== undefined; part = await nextPart(parts)) {
       signal?.throwIfAborted();
       bytes += part.length;
-      if ((packing !== 'none' || size === undefined) && bytes > least + MAX_EXCESS_BYTES)
-        throw tooLargeError(file, least);
+      if ((packing !== 'none' || size === undefined) && bytes > minimumBytes + MAX_EXCESS_BYTES)
+        throw tooLargeError(file, minimumBytes);
       await intake.write(part);
       progress({ stage: 'stream', bytes, expected: Math.max(bytes, expected) });
     }
-    requireNotTruncated(bytes, least, file, skipHashCheck);
+    requireNotTruncated(bytes, minimumBytes, file, skipHashCheck);
     return await unlessAborted(intake.finish(sizeImpliesTrailer(bytes)), signal);
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
@@ -223,16 +224,16 @@ async function nextPart(parts: AsyncGenerator<Uint8Array, void, undefined>): Pro
 
 /** @returns the minimum size of the database according to its meta pages */
 function minimumDatabaseSize(head: Uint8Array, file: string): number {
-  const found = inspectDatabaseHead(head);
-  switch (found.is) {
+  const inspection = inspectDatabaseHead(head);
+  switch (inspection.is) {
     case 'database':
-      return found.bytes;
+      return inspection.bytes;
     case 'something-else':
-      throw notADatabaseError(file, head, found.reason);
+      throw notADatabaseError(file, head, inspection.reason);
     case 'cut-off':
-      throw truncatedFileError(file, found.reason);
+      throw truncatedFileError(file, inspection.reason);
     case 'damaged':
-      throw corruptFileError(file, found.reason);
+      throw corruptFileError(file, inspection.reason);
   }
 }
 
@@ -240,8 +241,9 @@ function sizeImpliesTrailer(bytes: number): boolean {
   return bytes % ALIGNMENT === TRAILER_BYTES;
 }
 
-function requireNotTruncated(bytes: number, least: number, file: string, skipHashCheck = false): void {
-  if (bytes < least) throw truncatedFileError(file, `it has ${bytes} bytes, but its database needs ${least}`);
+function requireNotTruncated(bytes: number, minimumBytes: number, file: string, skipHashCheck = false): void {
+  if (bytes < minimumBytes)
+    throw truncatedFileError(file, `it has ${bytes} bytes, but its database needs ${minimumBytes}`);
   if (!sizeImpliesTrailer(bytes) && !skipHashCheck) throw noTrailerError(file);
 }
 
@@ -269,10 +271,10 @@ function requireReadableByEtcd({ analysis, size }: Intake, file: string): void {
     throw truncatedFileError(file, `it ends in the middle of a page and cannot be decoded: ${reason}`);
 }
 
-function tooLargeError(file: string, least: number): SnapshotOperationError {
+function tooLargeError(file: string, minimumBytes: number): SnapshotOperationError {
   return new SnapshotOperationError(
     'import.too-large',
-    `${file} contains far more data than the ${least} bytes that its database declares`,
+    `${file} contains far more data than the ${minimumBytes} bytes that its database declares`,
     {
       advice: 'This is unlikely to be a backup. If you are sure that it is, unpack it and import the result.',
     },

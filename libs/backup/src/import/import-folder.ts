@@ -53,11 +53,11 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
   const { files, closed } = await listFiles(folder).catch((cause: unknown) => {
     throw new SnapshotOperationError('import.bad-file', `the folder ${folder} cannot be read`, { cause });
   });
-  for (const { folder: below, cause } of closed) {
+  for (const { folder: subfolder, cause } of closed) {
     recordOutcome({
-      file: below,
+      file: subfolder,
       state: 'failed',
-      error: badFileError(`the folder ${below} cannot be read`, cause),
+      error: badFileError(`the folder ${subfolder} cannot be read`, cause),
     });
   }
   if (files.length === 0 && closed.length === 0) {
@@ -65,16 +65,16 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       advice: 'Pass the folder that contains your snapshot files.',
     });
   }
-  const found: FoundFile[] = [];
+  const foundFiles: FoundFile[] = [];
   for (const file of files) {
     signal?.throwIfAborted();
     try {
-      found.push(await inspectFile(file, now()));
+      foundFiles.push(await inspectFile(file, now()));
     } catch (error) {
       recordOutcome(classifyFailure(file, error));
     }
   }
-  found.sort((a, b) => +a.madeAt.time - +b.madeAt.time);
+  foundFiles.sort((a, b) => +a.madeAt.time - +b.madeAt.time);
 
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
   const stored = snapshots.map(({ summary }) => summary);
@@ -84,9 +84,9 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       ({ stream, attachments }) =>
         stream.sha256 === sha256 && names.every((name) => attachments.some((each) => each.name === name)),
     )?.id;
-  for (const [index, { file, digest, madeAt }] of found.entries()) {
+  for (const [index, { file, digest, madeAt }] of foundFiles.entries()) {
     signal?.throwIfAborted();
-    onFile?.(file, { at: index + 1, of: found.length });
+    onFile?.(file, { at: index + 1, of: foundFiles.length });
     try {
       const present = digest === undefined ? undefined : findAlreadyImported(digest, []);
       const result =
@@ -138,20 +138,20 @@ async function listFiles(folder: string): Promise<FolderListing> {
     const { name, parentPath } = entries[at]!;
     // `lost+found` is at the root of a file system and readable only by root.
     if (!entries[at]!.isDirectory() || name === 'lost+found') continue;
-    const below = path.join(parentPath, name);
+    const childPath = path.join(parentPath, name);
     try {
-      for (const entry of await readdir(below, { withFileTypes: true })) entries.push(entry);
+      for (const entry of await readdir(childPath, { withFileTypes: true })) entries.push(entry);
     } catch (cause) {
-      closed.push({ folder: below, cause });
+      closed.push({ folder: childPath, cause });
     }
   }
   const files = new Map<string, string>();
   const links = entries.filter((entry) => entry.isSymbolicLink());
   for (const entry of [...entries.filter((each) => each.isFile()), ...links]) {
     const file = path.join(entry.parentPath, entry.name);
-    const real = await realpath(file).catch(() => undefined);
-    if (real === undefined || files.has(real) || !(await stat(real)).isFile()) continue;
-    files.set(real, file);
+    const realPath = await realpath(file).catch(() => undefined);
+    if (realPath === undefined || files.has(realPath) || !(await stat(realPath)).isFile()) continue;
+    files.set(realPath, file);
   }
   return { files: [...files.values()].sort(), closed };
 }
@@ -172,8 +172,8 @@ async function inspectFile(file: string, now: Date): Promise<FoundFile> {
   const packed = await openPackedFile(file);
   try {
     const head = await readFirstBytesAndClose(packed.parts(), HEAD_BYTES);
-    const found = inspectDatabaseHead(head);
-    if (found.is === 'something-else') throw notADatabaseError(file, head, found.reason);
+    const inspection = inspectDatabaseHead(head);
+    if (inspection.is === 'something-else') throw notADatabaseError(file, head, inspection.reason);
     return { file, madeAt: determineSnapshotTime({ ...packed, now }), digest: await readTrailer(packed) };
   } finally {
     await packed.close();

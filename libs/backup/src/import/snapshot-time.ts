@@ -49,9 +49,9 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
     },
   ];
   for (const [at, { name, whose }] of names.entries()) {
-    const past = findTimesInName(name).filter(({ time }) => time.getTime() <= latest);
+    const pastTimes = findTimesInName(name).filter(({ time }) => time.getTime() <= latest);
     // Folder names contain many kinds of numbers, so a date counts only together with a time of day.
-    const times = at === 2 ? past.filter(({ isDay }) => !isDay) : past;
+    const times = at === 2 ? pastTimes.filter(({ isDay }) => !isDay) : pastTimes;
     if (times.length > 0)
       return resolveTimeInFileName(chooseTimeInFileName(times, modified, file), whose, modified, now);
   }
@@ -79,18 +79,22 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
 }
 
 function resolveTimeInFileName(
-  found: NamedTime,
-  whose: string,
+  namedTime: NamedTime,
+  nameDescription: string,
   modified: Date | undefined,
   now: Date,
 ): SnapshotTime {
-  const { time, text, hasZone, isDay } = found;
-  if (isDay && modified !== undefined && matchesModificationTime(found, modified) && modified <= now) {
-    return { time: modified, from: 'file', how: `its modification time, which matches the date in ${whose}` };
+  const { time, text, hasZone, isDay } = namedTime;
+  if (isDay && modified !== undefined && matchesModificationTime(namedTime, modified) && modified <= now) {
+    return {
+      time: modified,
+      from: 'file',
+      how: `its modification time, which matches the date in ${nameDescription}`,
+    };
   }
   const zone = hasZone ? '' : ', assumed to be UTC';
-  const what = isDay ? `midnight on the date in ${whose}` : `taken from ${whose}`;
-  return { time: pickEarlierDate(time, now), from: 'name', how: `${what} (${text}${zone})` };
+  const timeOrigin = isDay ? `midnight on the date in ${nameDescription}` : `taken from ${nameDescription}`;
+  return { time: pickEarlierDate(time, now), from: 'name', how: `${timeOrigin} (${text}${zone})` };
 }
 
 /** Chooses the only time, or the only one that agrees with the modification time. */
@@ -99,12 +103,12 @@ function chooseTimeInFileName(
   modified: Date | undefined,
   file: string,
 ): NamedTime {
-  const [only, ...more] = times;
-  if (more.length === 0) return only!;
-  const [likely, ...others] = times.filter(
+  const [firstTime, ...otherTimes] = times;
+  if (otherTimes.length === 0) return firstTime!;
+  const [matchingTime, ...others] = times.filter(
     (each) => modified !== undefined && matchesModificationTime(each, modified),
   );
-  if (likely !== undefined && others.length === 0) return likely;
+  if (matchingTime !== undefined && others.length === 0) return matchingTime;
   const texts = times.map(({ time }) => time.toISOString().replace('.000Z', 'Z'));
   throw new SnapshotOperationError(
     'import.no-time',
@@ -188,7 +192,7 @@ export function findTimesInName(name: string): readonly NamedTime[] {
     const seconds = pattern.exec(name)?.groups?.['seconds'];
     if (seconds !== undefined) return [fromEpoch(seconds, Number(seconds) * 1000)];
   }
-  const found: NamedTime[] = [];
+  const namedTimes: NamedTime[] = [];
   // Remove each match, so that a later pattern cannot match the same digits.
   let rest = name;
   const extractTimes = (
@@ -197,7 +201,7 @@ export function findTimesInName(name: string): readonly NamedTime[] {
   ): void => {
     rest = rest.replace(pattern, (text, ...more) => {
       const times = toTimes(more.at(-1) as Groups, text);
-      found.push(...times);
+      namedTimes.push(...times);
       return times.length > 0 ? '/' : text;
     });
   };
@@ -208,7 +212,7 @@ export function findTimesInName(name: string): readonly NamedTime[] {
     ...(first === second ? [] : parseDate(text, year!, first!, second!)),
   ]);
   extractTimes(EPOCH, ({ seconds, ms }, text) => [fromEpoch(text, Number(seconds) * 1000 + Number(ms ?? 0))]);
-  return removeDuplicates(found);
+  return removeDuplicates(namedTimes);
 }
 
 function parseDateTime({ year, month, day, hour, minute, second, zone }: Groups, text: string): NamedTime[] {
@@ -236,13 +240,15 @@ function isValidDate(date: string): boolean {
 
 /** Removes duplicate times, and dates for which a full timestamp on that day was also found. */
 function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
-  const moments = times.filter(({ isDay }) => !isDay);
+  const exactTimes = times.filter(({ isDay }) => !isDay);
   const isWithinDay = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
     const into = time.getTime() - day.time.getTime();
     // The date may be in any time zone.
     const slack = hasZone ? 14 * HOUR_MS : 0;
     return into >= -slack && into < 24 * HOUR_MS + slack;
   };
-  const kept = times.filter((each) => !each.isDay || !moments.some((moment) => isWithinDay(each, moment)));
-  return kept.filter((each, at) => kept.findIndex(({ time }) => +time === +each.time) === at);
+  const keptTimes = times.filter(
+    (each) => !each.isDay || !exactTimes.some((exactTime) => isWithinDay(each, exactTime)),
+  );
+  return keptTimes.filter((each, at) => keptTimes.findIndex(({ time }) => +time === +each.time) === at);
 }

@@ -100,7 +100,7 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   beginning?.catch(() => undefined);
 
   const first = spooled.log.count;
-  const kept = await matchParentRows(
+  const keptRows = await matchParentRows(
     parent,
     living.sorted(),
     keepsParentRows,
@@ -108,17 +108,17 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     loadTable,
     signal,
   );
-  if (kept.mixed.size > 0)
-    await resolveMixedTransactions(options, kept, first, { revision: listedAt, written });
+  if (keptRows.mixed.size > 0)
+    await resolveMixedTransactions(options, keptRows, first, { revision: listedAt, written });
 
   const [rows, added] = [new RowRuns(spooled.log), new RowRuns(spooled.log)];
-  const newest = new Positions(kept.states.length + first);
+  const newest = new Positions(keptRows.states.length + first);
   const addRow = (place: number, isNewest: boolean): void => {
     if (isNewest) newest.addRow(rows.count);
     rows.add(place, 1);
     if (place < first) added.add(place, 1);
   };
-  kept.states.forEach((state, row) => {
+  keptRows.states.forEach((state, row) => {
     if (state !== GONE) addRow(first + row, state === NEWEST);
   });
   for (const { place, key } of listed) addRow(place, !written.keys.has(key));
@@ -167,12 +167,14 @@ async function watchWritesAndListKeys(
   const { client, reached, spooled, maxBytes } = options;
   const failed = new AbortController();
   const signal = AbortSignal.any([failed.signal, ...(options.signal === undefined ? [] : [options.signal])]);
-  const watching = watchWrites(client, { after: since, to: reached }, spooled, maxBytes, signal);
-  const listing = listKeys({ ...options, signal }, since, listedAt, watching);
+  const pendingWrites = watchWrites(client, { after: since, to: reached }, spooled, maxBytes, signal);
+  const listing = listKeys({ ...options, signal }, since, listedAt, pendingWrites);
   // Wait for both, so that neither writes to the spool after this function has returned.
-  await Promise.all([watching, listing].map((each) => each.catch((error: unknown) => failed.abort(error))));
+  await Promise.all(
+    [pendingWrites, listing].map((each) => each.catch((error: unknown) => failed.abort(error))),
+  );
   failed.signal.throwIfAborted();
-  return { ...(await listing), written: await watching };
+  return { ...(await listing), written: await pendingWrites };
 }
 
 /** How many pages of keys are buffered until the watch shows which of the keys were rewritten. */
@@ -182,9 +184,9 @@ async function listKeys(
   { client, parent, spooled, maxBytes, placeOf, signal }: AssembleRowsOptions,
   since: number,
   listedAt: number,
-  watching: Promise<Written>,
+  pendingWrites: Promise<Written>,
 ): Promise<Listed> {
-  const living = new LiveKeyRevisions();
+  const liveRevisions = new LiveKeyRevisions();
   const prefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
   let keptOfKubernetes = 0;
   const waiting: KeyPage[] = [];
@@ -193,14 +195,14 @@ async function listKeys(
       for (let i = 0; i < count; i++) {
         if (revisions[i]! > parent.revision) continue;
         const [start, end] = [places[i * 2]!, places[i * 2 + 1]!];
-        living.add(revisions[i]!, keys.has(bytes, start, end));
+        liveRevisions.add(revisions[i]!, keys.has(bytes, start, end));
         if (prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) keptOfKubernetes++;
       }
     }
   };
   const listed: ListedRow[] = [];
   for await (const page of listLiveKeys(client, listedAt, parent.rowBytes, signal)) {
-    if (waiting.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await watching);
+    if (waiting.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await pendingWrites);
     const later: Uint8Array[] = [];
     // Keys written after `since` come from the watch.
     for (let i = 0; i < page.count; i++)
@@ -219,21 +221,21 @@ async function listKeys(
       if (spooled.bytes > maxBytes) throw tooManyChangesError();
     }
   }
-  processBufferedPages(await watching);
+  processBufferedPages(await pendingWrites);
   listed.sort((a, b) => a.main - b.main || a.sub - b.sub);
   if (listed.some(({ main, sub }, i) => main === listed[i - 1]?.main && sub === listed[i - 1]!.sub))
     throw new UnknownOrder(
       'several keys were written in one transaction, and their order was lost in a compaction',
     );
-  return { living, keptOfKubernetes, listed };
+  return { living: liveRevisions, keptOfKubernetes, listed };
 }
 
 class Positions implements PositionSet {
   readonly #bits: Uint8Array;
   count = 0;
 
-  constructor(most: number) {
-    this.#bits = new Uint8Array(Math.ceil(most / 8));
+  constructor(capacity: number) {
+    this.#bits = new Uint8Array(Math.ceil(capacity / 8));
   }
 
   addRow(position: number): void {
@@ -259,10 +261,10 @@ async function resolveMixedTransactions(
 ): Promise<void> {
   let read = 0;
   for await (const page of listLiveKeys(client, revision, parent.rowBytes, signal)) {
-    const doubtful = Array.from({ length: page.count }, (_, i) => i)
+    const ambiguousKeys = Array.from({ length: page.count }, (_, i) => i)
       .filter((i) => mixed.has(page.revisions[i]!))
       .map((i) => keyAt(page, i));
-    for await (const keys of client.readIndividualKeys(doubtful, BigInt(revision))) {
+    for await (const keys of client.readIndividualKeys(ambiguousKeys, BigInt(revision))) {
       for (const key of keys) {
         read += key.value.length;
         const row = findRowByHash(spooled, mixed.get(Number(key.modRevision))!, key);

@@ -25,10 +25,10 @@ export async function storeChangesAndDraftRecord(
   const { basis, map, summary: before } = parent;
   const chosen = { ...selectReusableParentChunks(read, 'rows', createWarnCallback(options)), read };
   const rebuilt = rebuildBuckets({ basis, buckets: before.buckets }, compactRevision, changes.leases);
-  const known = rows.count - changes.added.count;
+  const reusedRowCount = rows.count - changes.added.count;
   const storing = storeAddedRows(
     { ...options, intake: spooled },
-    { rows, known },
+    { rows, known: reusedRowCount },
     { chunks: parent.chunks, tables: map.tables },
   );
   const [stored, bucketChunk] = await Promise.all([
@@ -95,11 +95,11 @@ function mergeKubernetesFindings(
     before?.encrypted.map((each) => [encryptionKeyId(each), keepsParentRows ? each : { ...each, values: 0 }]),
   );
   for (const each of added?.encrypted ?? []) {
-    const known = encrypted.get(encryptionKeyId(each));
+    const knownEntry = encrypted.get(encryptionKeyId(each));
     encrypted.set(encryptionKeyId(each), {
       ...each,
-      resources: [...new Set([...(known?.resources ?? []), ...each.resources])],
-      values: known?.values === 0 ? 0 : (known?.values ?? 0) + each.values,
+      resources: [...new Set([...(knownEntry?.resources ?? []), ...each.resources])],
+      values: knownEntry?.values === 0 ? 0 : (knownEntry?.values ?? 0) + each.values,
     });
   }
   const prefixes = new Set([...(before?.prefixes ?? []), ...(added?.prefixes ?? [])]);

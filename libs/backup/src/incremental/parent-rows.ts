@@ -69,14 +69,14 @@ export interface ParentRows {
 /**
  * Determines which rows of the parent snapshot the cluster still has. No values are read: the revisions in
  * the parent's tables are matched with the mod revisions of the cluster's keys.
- * @param living the result of {@link LiveKeyRevisions.sorted}
+ * @param liveRevisions the result of {@link LiveKeyRevisions.sorted}
  * @param keepsAll whether superseded rows are kept, because etcd has not compacted them
  * @param log receives the parent's rows
  * @throws FullSnapshotNeeded if the cluster has old keys that the parent lacks
  */
 export async function matchParentRows(
   { id, chunks, total }: ParentSnapshot,
-  living: Float64Array,
+  liveRevisions: Float64Array,
   keepsAll: boolean,
   log: RowLog,
   loadTable: LoadTable,
@@ -89,16 +89,16 @@ export async function matchParentRows(
   /** The current revision, its first row, and the number of its rows that are not deletions. */
   let [main, from, values] = [0, 0, 0];
   const endRevision = (to: number): void => {
-    let [alive, again] = [0, 0];
-    for (; next < living.length && living[next]! < main * 2 + 2; next++) {
-      if (living[next]! < main * 2) throw unknownKeysError(id);
-      alive++;
-      again += living[next]! % 2;
+    let [liveKeyCount, again] = [0, 0];
+    for (; next < liveRevisions.length && liveRevisions[next]! < main * 2 + 2; next++) {
+      if (liveRevisions[next]! < main * 2) throw unknownKeysError(id);
+      liveKeyCount++;
+      again += liveRevisions[next]! % 2;
     }
-    if (alive > values) throw unknownKeysError(id);
+    if (liveKeyCount > values) throw unknownKeysError(id);
     if (keepsAll) states.fill(SUPERSEDED, from, to);
-    if (alive === 0 || (keepsAll && again === alive)) return;
-    if (alive < values || (again > 0 && again < alive)) {
+    if (liveKeyCount === 0 || (keepsAll && again === liveKeyCount)) return;
+    if (liveKeyCount < values || (again > 0 && again < liveKeyCount)) {
       mixed.set(main, { from: first + from, count: to - from });
       return;
     }
@@ -131,7 +131,7 @@ export async function matchParentRows(
   }
   endRevision(rows);
   if (rows !== total) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
-  if (next < living.length) throw unknownKeysError(id);
+  if (next < liveRevisions.length) throw unknownKeysError(id);
   return { states, mixed };
 }
 

@@ -138,27 +138,27 @@ async function attemptReadChanges(
   // List leases before reading the revision, so that a lease that expires in between is still included.
   const leases = await client.leases(source.member);
   requireFewLeases(leases.length);
-  const [time, begun] = [now(), Date.now()];
-  const reached = Number(await client.linearizableRevision());
-  if (reached < summary.revision)
+  const [time, startedAt] = [now(), Date.now()];
+  const clusterRevision = Number(await client.linearizableRevision());
+  if (clusterRevision < summary.revision)
     throw new NoUsableParent(
-      `the cluster is at revision ${reached}, which is older than snapshot ${summary.id}`,
+      `the cluster is at revision ${clusterRevision}, which is older than snapshot ${summary.id}`,
     );
   // Request the hashes immediately, before the next compaction.
-  const asking = new PendingHashes({
+  const pendingHashes = new PendingHashes({
     client,
     source: source.member,
     ranked,
-    revision: reached,
-    begun,
+    revision: clusterRevision,
+    begun: startedAt,
     scope: 'all',
   });
   const threads = options.makeThreads();
-  if (reached > summary.revision) threads.prestartThread();
+  if (clusterRevision > summary.revision) threads.prestartThread();
   try {
     const reading = assembleRows({
       client,
-      reached,
+      reached: clusterRevision,
       spooled,
       placeOf,
       signal,
@@ -170,7 +170,11 @@ async function attemptReadChanges(
     const changed = await timeStage(options, 'stream', reading);
     const receivedBytes = client.receivedBytes - received;
     const [verdict, lifetimes, ofV2] = await Promise.all([
-      timeStage(options, 'prove', verifyRowsAgainstMemberHashes(asking, ranked, summary, changed, signal)),
+      timeStage(
+        options,
+        'prove',
+        verifyRowsAgainstMemberHashes(pendingHashes, ranked, summary, changed, signal),
+      ),
       readLeaseTtls(client, new Set([...leases, ...spooled.leases])),
       findV2DataWarning(client, source),
     ]);
@@ -194,7 +198,7 @@ async function attemptReadChanges(
       },
     };
   } catch (error) {
-    asking.end();
+    pendingHashes.end();
     await threads.close();
     throw error;
   }
@@ -217,7 +221,7 @@ function toParentForRowAssembly({ summary, chunks }: BasisSnapshot): AssembleRow
  * @throws FullSnapshotNeeded; EtcdError
  */
 async function verifyRowsAgainstMemberHashes(
-  asking: PendingHashes,
+  pendingHashes: PendingHashes,
   ranked: readonly RankedMember[],
   before: SnapshotSummary,
   changed: AssembledRows,
@@ -227,7 +231,7 @@ async function verifyRowsAgainstMemberHashes(
   const { keepsParentRows, rows, newest, revision, compacted } = changed;
   const voters = ranked.filter(({ member }) => !member.isLearner).length;
   const basis = { rows, newest, revision, compactRevision: compacted, voters, scope: 'all' } as const;
-  const verdict = await compareHashes(await asking.waitForAnswers(compacted), basis, signal);
+  const verdict = await compareHashes(await pendingHashes.waitForAnswers(compacted), basis, signal);
   if (verdict.decodingIsWrong) {
     const sentence = 'the members report a different hash, which can be caused by a restore of the cluster';
     // All new rows came from the watch, so their order is certain.
@@ -263,8 +267,8 @@ async function verifyHistoryStart(
 ): Promise<void> {
   if (beginning === undefined) return;
   // Every row up to that revision is one that HashKV includes.
-  const [ours] = await runWithYields(hashKVInSteps(rows, compactRevision, [0], newest), signal);
-  if ((await beginning) !== ours)
+  const [computedHash] = await runWithYields(hashKVInSteps(rows, compactRevision, [0], newest), signal);
+  if ((await beginning) !== computedHash)
     throw new UnknownOrder(
       `a member has different rows up to revision ${compactRevision}, which can be caused by a restore of the cluster or by a transaction that wrote several keys`,
     );
@@ -280,10 +284,10 @@ async function readLeaseTtls(
   leases: ReadonlySet<bigint>,
 ): Promise<ReadonlyMap<bigint, number>> {
   requireFewLeases(leases.size);
-  const found = new Map<bigint, number>();
+  const ttlByLease = new Map<bigint, number>();
   await forEachConcurrently([...leases], { atOnce: LEASES_AT_ONCE }, async (id) => {
     // A lease that has just expired may still have keys in the snapshot.
-    found.set(id, (await client.leaseGrantedTtl(id)) ?? LEASE_SECONDS);
+    ttlByLease.set(id, (await client.leaseGrantedTtl(id)) ?? LEASE_SECONDS);
   });
-  return found;
+  return ttlByLease;
 }

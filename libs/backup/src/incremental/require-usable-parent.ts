@@ -55,8 +55,8 @@ export async function requireUnchangedClusterState(
   now: SnapshotSummary['etcd'],
   ranked: readonly RankedMember[],
 ): Promise<void> {
-  const stateChangedError = (what: string): NoUsableParent =>
-    new NoUsableParent(`${what} since snapshot ${id}`);
+  const stateChangedError = (subject: string): NoUsableParent =>
+    new NoUsableParent(`${subject} since snapshot ${id}`);
   const hasRowsInBuckets = (...names: string[]): boolean =>
     buckets.some(({ name, rows }) => names.includes(name) && rows > 0);
   if (etcd.clusterId !== now.clusterId) throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);

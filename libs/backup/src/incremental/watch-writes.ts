@@ -37,27 +37,27 @@ export async function watchWrites(
 ): Promise<Written> {
   const written = { places: [] as number[], keys: new KeyMap<number>() };
   if (after >= to) return written;
-  const late = AbortSignal.timeout(WATCH_TIMEOUT_MS);
+  const timeoutSignal = AbortSignal.timeout(WATCH_TIMEOUT_MS);
   const from = BigInt(after + 1);
-  const watched = client.watch({ from, signal: AbortSignal.any([signal, late]) });
-  const found = { keyStart: 0, keyEnd: 0 };
+  const watched = client.watch({ from, signal: AbortSignal.any([signal, timeoutSignal]) });
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
   try {
     for await (const { revision, rows, gap } of convertWatchEventsToRows(watched, from)) {
       if (gap !== undefined)
         throw new FullSnapshotNeeded(`the watch skipped writes after revision ${gap.after}`);
       for (const { key, value } of rows) {
-        findUserKey(value, 0, value.length, found);
+        findUserKey(value, 0, value.length, keyBounds);
         const place = into.add(key, value);
         written.places.push(place);
         const isDeletion = key.length === TOMBSTONE_KEY_SIZE;
-        written.keys.set(value.subarray(found.keyStart, found.keyEnd), isDeletion ? DELETED : place);
+        written.keys.set(value.subarray(keyBounds.keyStart, keyBounds.keyEnd), isDeletion ? DELETED : place);
       }
       if (into.bytes > maxBytes || written.keys.size > MAX_KEYS) throw tooManyChangesError();
       if (rows.length > 0 && revision === BigInt(to)) break;
     }
   } catch (error) {
     signal.throwIfAborted();
-    if (late.aborted) throw new FullSnapshotNeeded('the watch did not catch up within a minute');
+    if (timeoutSignal.aborted) throw new FullSnapshotNeeded('the watch did not catch up within a minute');
     throw error;
   }
   return written;

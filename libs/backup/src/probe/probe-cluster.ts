@@ -97,7 +97,7 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   const views = await Promise.all(
     members.map(async (member) => ({ member, status: await valueOrError(client.status(member)) })),
   );
-  const on = alarms instanceof EtcdError ? undefined : alarms;
+  const activeAlarms = alarms instanceof EtcdError ? undefined : alarms;
   return {
     clusterId: client.clusterId,
     // Both requests need a quorum, but this user may not be permitted to read the revision.
@@ -105,9 +105,9 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
     revision: revision instanceof EtcdError ? undefined : Number(revision),
     leader: findLeader(views.map(({ status }) => status)),
     members: views
-      .map(({ member, status }) => toMemberProbe(member, status, on ?? []))
+      .map(({ member, status }) => toMemberProbe(member, status, activeAlarms ?? []))
       .sort((a, b) => (a.name < b.name || (a.name === b.name && a.id < b.id) ? -1 : 1)),
-    alarms: on,
+    alarms: activeAlarms,
     errors: [revision, alarms].filter((each) => each instanceof EtcdError).map(toProbeError),
     accessError:
       users instanceof EtcdError && ['etcd.auth', 'etcd.permission-denied'].includes(users.code)
@@ -116,9 +116,9 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   };
 }
 
-async function valueOrError<Value>(asked: Promise<Value>): Promise<Value | EtcdError> {
+async function valueOrError<Value>(request: Promise<Value>): Promise<Value | EtcdError> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (error instanceof EtcdError && error.code !== 'etcd.cancelled') return error;
     throw error;

@@ -31,7 +31,7 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     writer = await etcd.client();
     warnings = [];
     await writer.put('first', '1');
-    first = await backUp({ isFollowed: true });
+    first = await backUp({ verifyChangeLog: true });
   });
   afterEach(async () => {
     await stop();
@@ -98,7 +98,7 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     follow(take);
     for (let backup = 0; backup < 3; backup++) {
       await writeAndWaitUntilStored(7);
-      await backUp({ isFollowed: true });
+      await backUp({ verifyChangeLog: true });
     }
     expect(take).not.toHaveBeenCalled();
   });
@@ -109,7 +109,7 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     const [take, limit] = [jest.fn(takeExtraBase), jest.fn(limiter)];
     follow(take, limit as typeof limiter);
     while (limit.mock.calls.length === 0) await writeAndWaitUntilStored(1);
-    await backUp({ isFollowed: true });
+    await backUp({ verifyChangeLog: true });
     otherCluster.resolve(undefined);
     await limit.mock.results[0]!.value;
     expect(take).not.toHaveBeenCalled();

@@ -51,7 +51,7 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       store: cluster.store,
       ring,
       cluster: 'prod',
-      isFollowed: true,
+      verifyChangeLog: true,
       connection: { endpoints: etcd.endpoints },
     });
   }

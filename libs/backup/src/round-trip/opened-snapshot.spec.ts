@@ -92,7 +92,7 @@ describe('a snapshot at an earlier revision', () => {
     const { summary, map } = snapshot;
     const output = path.join(scratch.folder, 'restored.db');
     const other = { summary: { ...summary, statusHash: summary.statusHash ^ 1 }, map };
-    await expect(restoreToFile({ ...moment, whole: other }, output)).rejects.toMatchObject({
+    await expect(restoreToFile({ ...moment, original: other }, output)).rejects.toMatchObject({
       code: 'restore.not-equal',
     });
     expect(await restoreToFile(moment, output)).toMatchObject({ revision: 110, leasesMade: 0 });

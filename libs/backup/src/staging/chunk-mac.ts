@@ -47,10 +47,10 @@ export function verifyChunkMac(
   return { digest, size };
 }
 
-function notAuthenticError({ sequence }: ChunkPlace, what: string): SnapshotOperationError {
+function notAuthenticError({ sequence }: ChunkPlace, detail: string): SnapshotOperationError {
   return new SnapshotOperationError(
     'staging.not-authentic',
-    `the entry for stored chunk ${sequence} in Redis ${what}`,
+    `the entry for stored chunk ${sequence} in Redis ${detail}`,
     {
       advice:
         'The snapshot worker will read the cluster again and encrypt the chunks itself. Update any chunk workers that run an older version. If all are up to date, find out who else writes to Redis.',

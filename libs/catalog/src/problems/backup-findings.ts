@@ -61,7 +61,7 @@ function* findRpoProblems(
   const backup = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
   const takenAt = Date.parse(restorable.time);
   const ageMs = +now - takenAt;
-  const late = restorable.isImport
+  const overdueAdvice = restorable.isImport
     ? { remedy: 'Import a new snapshot, and find out why the scheduled imports stopped.' }
     : ({ remedy: 'Take a backup, and find out why the scheduled ones stopped.', action } as const);
   if (inheritedSnapshot !== undefined && restorable.id <= inheritedSnapshot)
@@ -82,7 +82,7 @@ function* findRpoProblems(
       code: 'backup.too-old',
       since: new Date(takenAt + rpoMs).toISOString(),
       cause: `${backup} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs)}.`,
-      ...late,
+      ...overdueAdvice,
     };
   else if (warnAgeMs !== undefined && ageMs > warnAgeMs) {
     const deadline =
@@ -93,7 +93,7 @@ function* findRpoProblems(
       code: 'backup.due',
       since: new Date(takenAt + warnAgeMs).toISOString(),
       cause: `${backup} is from ${formatTime(restorable.time)}, and the next one is late.${deadline}`,
-      ...late,
+      ...overdueAdvice,
     };
   }
 }

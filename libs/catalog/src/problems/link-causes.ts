@@ -42,12 +42,12 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
   const causes: Problem[] = [];
   const linked = candidates.map((candidate): Problem => {
     const before = earlier.get(candidate.problem.id);
-    const possible =
+    const possibleCauses =
       before !== undefined && before.causedBy === undefined
         ? []
         : causes.filter((cause) => explains(cause, candidate, before, options));
     // A failure that persists is a better explanation than an outage that is over.
-    const cause = possible.find(({ endedAt }) => endedAt === undefined) ?? possible[0];
+    const cause = possibleCauses.find(({ endedAt }) => endedAt === undefined) ?? possibleCauses[0];
     // A gap stays in the list for a while. If its cause was reported, it must not become an incident when the cause ends.
     const isExplainedGap =
       candidate.problem.code === 'change-log.gap' &&

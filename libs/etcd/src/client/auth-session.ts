@@ -101,9 +101,9 @@ export class Session {
    * advertised URLs; a token is valid on all members. Simple tokens are kept in each member's memory, so the
    * member that rejected the token is preferred.
    */
-  #renewToken(refusing?: Endpoint): Promise<void> {
+  #renewToken(refusingEndpoint?: Endpoint): Promise<void> {
     const endpointPriority = (endpoint: Endpoint): number =>
-      (endpoint.secure ? 0 : 2) + (endpoint === refusing ? 0 : 1);
+      (endpoint.secure ? 0 : 2) + (endpoint === refusingEndpoint ? 0 : 1);
     const inOrder = sortByResponsiveness(this.#endpoints).toSorted(
       (one, other) => endpointPriority(one) - endpointPriority(other),
     );

@@ -3,7 +3,7 @@ import { type AuthFailure, EtcdError, type EtcdErrorCode } from './etcd-error.ts
 
 interface ErrorDescription {
   readonly code: EtcdErrorCode;
-  readonly says: string;
+  readonly description: string;
   readonly advice: string;
   readonly retryable?: boolean;
   readonly reason?: AuthFailure;
@@ -18,7 +18,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'permission denied',
     {
       code: 'etcd.permission-denied',
-      says: 'denies permission',
+      description: 'denies permission',
       advice:
         'A backup needs a user with the root role, because etcd allows only that role to take snapshots and hashes.',
     },
@@ -28,7 +28,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     {
       code: 'etcd.auth',
       reason: 'wrong-password',
-      says: 'rejected the user name or password',
+      description: 'rejected the user name or password',
       advice: 'Check the user and the password (--user, --password).',
     },
   ],
@@ -37,7 +37,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     {
       code: 'etcd.auth',
       reason: 'not-enabled',
-      says: 'has authentication disabled',
+      description: 'has authentication disabled',
       advice: 'Omit the user and the password.',
     },
   ],
@@ -46,7 +46,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     {
       code: 'etcd.auth',
       reason: 'user-missing',
-      says: 'requires authentication, and no user was given',
+      description: 'requires authentication, and no user was given',
       advice:
         'Give a user with the root role (--user, --password), or a client certificate issued to such a user.',
     },
@@ -56,7 +56,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     {
       code: 'etcd.auth',
       reason: 'token-invalid',
-      says: 'does not accept the session token',
+      description: 'does not accept the session token',
       advice: 'Try again. The token has probably expired, and a new one is requested automatically.',
       retryable: true,
     },
@@ -66,7 +66,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     {
       code: 'etcd.auth',
       reason: 'token-invalid',
-      says: 'does not accept the session token, because users or roles have changed',
+      description: 'does not accept the session token, because users or roles have changed',
       advice: 'Try again.',
       retryable: true,
     },
@@ -75,7 +75,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'required revision has been compacted',
     {
       code: 'etcd.compacted',
-      says: 'has compacted that revision',
+      description: 'has compacted that revision',
       advice: 'Use a newer revision.',
     },
   ],
@@ -83,7 +83,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'required revision is a future revision',
     {
       code: 'etcd.future-revision',
-      says: 'has not reached that revision yet',
+      description: 'has not reached that revision yet',
       advice: 'Try again shortly, or use another member.',
       retryable: true,
     },
@@ -93,7 +93,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
       text,
       {
         code: 'etcd.request-too-large',
-        says: 'rejected the request as too large',
+        description: 'rejected the request as too large',
         advice: 'Start the members with a higher --max-request-bytes or --max-txn-ops.',
       },
     ],
@@ -102,7 +102,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'database space exceeded',
     {
       code: 'etcd.no-space',
-      says: 'has reached its database quota and rejects writes',
+      description: 'has reached its database quota and rejects writes',
       advice: 'Compact and defragment the members, or raise --quota-backend-bytes; then disarm the alarm.',
     },
   ],
@@ -110,7 +110,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'no leader',
     {
       code: 'etcd.no-leader',
-      says: 'has no leader: a majority of the members cannot be reached from it',
+      description: 'has no leader: a majority of the members cannot be reached from it',
       advice: 'Restore the quorum, or give the endpoints of members that have a leader.',
       retryable: true,
     },
@@ -119,7 +119,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'not supported for learner',
     {
       code: 'etcd.learner',
-      says: 'is a learner and does not serve this request',
+      description: 'is a learner and does not serve this request',
       advice: 'Also give the endpoint of a voting member.',
     },
   ],
@@ -127,7 +127,7 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
     'request timed out',
     {
       code: 'etcd.timeout',
-      says: 'timed out while waiting for consensus',
+      description: 'timed out while waiting for consensus',
       advice: 'Try again: the leader may just have changed, or the members are overloaded.',
       retryable: true,
     },
@@ -143,7 +143,7 @@ interface FailedCall {
 export function describeCallFailure(status: GrpcStatus, { endpoint, timeoutMs }: FailedCall): EtcdError {
   const meaning =
     BY_TEXT.find(([text]) => status.details.includes(text))?.[1] ?? classifyStatus(status, timeoutMs);
-  return new EtcdError(meaning.code, `${endpoint} ${meaning.says}.`, {
+  return new EtcdError(meaning.code, `${endpoint} ${meaning.description}.`, {
     advice: meaning.advice,
     retryable: meaning.retryable ?? false,
     context: { endpoint, reason: meaning.reason },
@@ -156,7 +156,7 @@ function classifyStatus({ code, details }: GrpcStatus, timeoutMs: number): Error
     case GRPC.DEADLINE_EXCEEDED:
       return {
         code: 'etcd.timeout',
-        says: `did not answer within ${timeoutMs / 1000} s`,
+        description: `did not answer within ${timeoutMs / 1000} s`,
         advice:
           'Check whether this member is being defragmented, hangs or is overloaded. To wait longer, raise --command-timeout.',
         retryable: true,
@@ -164,14 +164,14 @@ function classifyStatus({ code, details }: GrpcStatus, timeoutMs: number): Error
     case GRPC.UNAVAILABLE:
       return {
         code: 'etcd.unreachable',
-        says: `ended the connection (${details})`,
+        description: `ended the connection (${details})`,
         advice: 'Check whether this member has stopped.',
         retryable: true,
       };
     case GRPC.UNIMPLEMENTED:
       return {
         code: 'etcd.unsupported',
-        says: `does not support this method (${details})`,
+        description: `does not support this method (${details})`,
         advice:
           'etcd 3.4 or later is required. Check that the endpoint is an etcd member and not another service.',
       };
@@ -179,13 +179,13 @@ function classifyStatus({ code, details }: GrpcStatus, timeoutMs: number): Error
     case GRPC.UNAUTHENTICATED:
       return {
         code: 'etcd.permission-denied',
-        says: `denies access (${details})`,
+        description: `denies access (${details})`,
         advice: 'Check whether a proxy in front of the member requires its own credentials.',
       };
     default:
       return {
         code: 'etcd.failed',
-        says: `failed: ${details}`,
+        description: `failed: ${details}`,
         advice: "Check this member's log.",
         retryable: code !== GRPC.INVALID_ARGUMENT && code !== GRPC.DATA_LOSS,
       };

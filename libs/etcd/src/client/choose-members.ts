@@ -24,10 +24,10 @@ function readAlarms(client: EtcdClient): Promise<Alarm[] | EtcdError> {
 }
 
 async function valueOrError<Value extends MemberStatus | Alarm[]>(
-  asked: Promise<Value>,
+  request: Promise<Value>,
 ): Promise<Value | EtcdError> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (error instanceof EtcdError && error.code !== 'etcd.cancelled') return error;
     throw error;

@@ -84,7 +84,7 @@ function tcpConnectError(cause: NodeJS.ErrnoException, address: EndpointAddress)
 
 export function dialTimeoutError({ text }: EndpointAddress, stage: DialStage, timeoutMs: number): EtcdError {
   const seconds = timeoutMs / 1000;
-  const [says, advice] =
+  const [description, advice] =
     stage === 'dialling'
       ? [
           `did not accept a connection within ${seconds} s`,
@@ -94,15 +94,20 @@ export function dialTimeoutError({ text }: EndpointAddress, stage: DialStage, ti
           `accepted the connection, but did not respond within ${seconds} s`,
           'Check whether this member hangs, and that this is its client port.',
         ];
-  return new EtcdError('etcd.timeout', `${text} ${says}.`, {
+  return new EtcdError('etcd.timeout', `${text} ${description}.`, {
     advice,
     retryable: true,
     context: { endpoint: text },
   });
 }
 
-function unreachableError(cause: Error, { text }: EndpointAddress, says: string, advice: string): EtcdError {
-  return new EtcdError('etcd.unreachable', `${text} ${says}.`, {
+function unreachableError(
+  cause: Error,
+  { text }: EndpointAddress,
+  description: string,
+  advice: string,
+): EtcdError {
+  return new EtcdError('etcd.unreachable', `${text} ${description}.`, {
     advice,
     retryable: true,
     context: { endpoint: text },
@@ -189,20 +194,20 @@ export function describeTlsFailure(error: NodeJS.ErrnoException, attempt: TlsAtt
   if (UNKNOWN_CA.has(code)) return unknownCaError(error, attempt);
   if (code === 'CERT_HAS_EXPIRED') {
     return tlsFailureError('not-valid-now', error, attempt, {
-      says: 'presents a certificate that has expired',
+      description: 'presents a certificate that has expired',
       advice: "Renew the member's certificate, or check this machine's clock.",
     });
   }
   if (code === 'CERT_NOT_YET_VALID') {
     return tlsFailureError('not-valid-now', error, attempt, {
-      says: 'presents a certificate that is not valid yet',
+      description: 'presents a certificate that is not valid yet',
       advice: `Check this machine's clock, which says ${new Date().toISOString()}, and the clock of the machine that issued the certificate.`,
     });
   }
   if (NOT_TLS.has(code)) return plainPortError(attempt.endpoint, error);
   if (ABOUT_OUR_CERTIFICATE.test(code)) return clientCertificateError(error, code, attempt);
   return tlsFailureError('handshake', error, attempt, {
-    says: `aborted the TLS handshake (${error.message})`,
+    description: `aborted the TLS handshake (${error.message})`,
     advice:
       attempt.clientCertificate === undefined
         ? 'Check that this port uses TLS, and whether the cluster requires a client certificate (--cert, --key).'
@@ -217,7 +222,7 @@ function plainPortError(endpoint: string, cause: unknown): EtcdError {
     cause,
     { endpoint },
     {
-      says: 'answers without TLS',
+      description: 'answers without TLS',
       advice: "Use http:// for this endpoint, or the member's TLS port.",
     },
   );
@@ -229,7 +234,7 @@ function tlsPortError(endpoint: string, cause: unknown): EtcdError {
     cause,
     { endpoint },
     {
-      says: 'requires TLS, but the connection was made without it',
+      description: 'requires TLS, but the connection was made without it',
       advice: 'Write https:// before the endpoint, and give the CA (--cacert).',
     },
   );
@@ -238,7 +243,7 @@ function tlsPortError(endpoint: string, cause: unknown): EtcdError {
 function wrongNameError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
   const certificate = 'cert' in error ? (error.cert as PeerCertificate) : undefined;
   return tlsFailureError('wrong-name', error, attempt, {
-    says: `presents a certificate that is not for ${attempt.expectedName} but for ${listCertificateNames(certificate)}`,
+    description: `presents a certificate that is not for ${attempt.expectedName} but for ${listCertificateNames(certificate)}`,
     advice: 'Use one of those names in the endpoint, or give the expected one as the TLS server name.',
   });
 }
@@ -246,7 +251,7 @@ function wrongNameError(error: NodeJS.ErrnoException, attempt: TlsAttempt): Etcd
 function unknownCaError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
   const trusted = attempt.caFile ?? "this system's certificate authorities";
   return tlsFailureError('unknown-ca', error, attempt, {
-    says: `presents a certificate that ${trusted} did not sign (${stripNodeHint(error)})`,
+    description: `presents a certificate that ${trusted} did not sign (${stripNodeHint(error)})`,
     advice: "Give the CA that signed the members' certificates (--cacert).",
   });
 }
@@ -259,7 +264,7 @@ function stripNodeHint({ message }: Error): string {
 function clientCertificateError(error: Error, code: string, attempt: TlsAttempt): EtcdError {
   if (attempt.clientCertificate === undefined) {
     return tlsFailureError('client-certificate-required', error, attempt, {
-      says: 'requires a client certificate, and none was given',
+      description: 'requires a client certificate, and none was given',
       advice: 'Give a client certificate and its key (--cert, --key).',
     });
   }
@@ -267,13 +272,13 @@ function clientCertificateError(error: Error, code: string, attempt: TlsAttempt)
   // Go's TLS server, and so etcd, reports a certificate that is not valid yet as "expired".
   if (clientValidFrom !== undefined && clientValidFrom > new Date()) {
     return tlsFailureError('client-certificate-rejected', error, attempt, {
-      says: `refuses the client certificate ${clientCertificate}, which is not valid before ${clientValidFrom.toISOString()}`,
+      description: `refuses the client certificate ${clientCertificate}, which is not valid before ${clientValidFrom.toISOString()}`,
       advice: 'Check the clock of the machine that issued it, or wait until then.',
     });
   }
   const reason = /_ALERT_(.*)$/.exec(code)?.[1]?.toLowerCase().replaceAll('_', ' ');
   return tlsFailureError('client-certificate-rejected', error, attempt, {
-    says: `refuses the client certificate ${clientCertificate} (${reason})`,
+    description: `refuses the client certificate ${clientCertificate} (${reason})`,
     advice: 'Use one that is valid now and signed by the CA that the cluster trusts for clients.',
   });
 }
@@ -290,9 +295,9 @@ function tlsFailureError(
   reason: TlsFailure,
   cause: unknown,
   { endpoint }: Pick<TlsAttempt, 'endpoint'>,
-  { says, advice, retryable = false }: { says: string; advice: string; retryable?: boolean },
+  { description, advice, retryable = false }: { description: string; advice: string; retryable?: boolean },
 ): EtcdError {
-  return new EtcdError('etcd.tls', `${endpoint} ${says}.`, {
+  return new EtcdError('etcd.tls', `${endpoint} ${description}.`, {
     advice,
     retryable,
     context: { endpoint, reason },

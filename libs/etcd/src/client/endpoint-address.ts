@@ -18,9 +18,9 @@ const ZONE = /%(?:25)?([\w.-]+)$/;
 const HOST_NAME = /^[a-z0-9_](?:[a-z0-9_.-]*[a-z0-9_.])?$/i;
 
 /** @throws EtcdError `etcd.bad-endpoint` */
-export function parseEndpoint(given: string): EndpointAddress {
+export function parseEndpoint(endpointText: string): EndpointAddress {
   // Docker keeps quotes from environment files, so the first and last endpoint of a list may each have one.
-  const text = given.trim().replaceAll(/^["']|["']$/g, '');
+  const text = endpointText.trim().replaceAll(/^["']|["']$/g, '');
   const [, scheme, rest = ''] = SHAPE.exec(text) ?? [];
   if (rest.includes('@')) {
     throw badEndpointError(
@@ -38,7 +38,7 @@ export function parseEndpoint(given: string): EndpointAddress {
       `Write [ADDRESS]:PORT, for example [::1]:2379.`,
     );
   }
-  const [, bracketed, plain, digits, behind] = HOST_AND_PORT.exec(rest) ?? [];
+  const [, bracketed, plain, digits, trailingText] = HOST_AND_PORT.exec(rest) ?? [];
   const host = bracketed?.replace(ZONE, '%$1') ?? plain ?? '';
   const isHost =
     bracketed === undefined
@@ -51,9 +51,9 @@ export function parseEndpoint(given: string): EndpointAddress {
       'Write host:port, http://host:port or https://host:port.',
     );
   }
-  if (behind !== undefined) {
+  if (trailingText !== undefined) {
     throw badEndpointError(
-      `The endpoint "${text}" has a path after its port: ${behind}.`,
+      `The endpoint "${text}" has a path after its port: ${trailingText}.`,
       'Write host:port, http://host:port or https://host:port.',
     );
   }
@@ -77,8 +77,8 @@ export function parseEndpoint(given: string): EndpointAddress {
 export function addressKey({ host, port }: EndpointAddress): string {
   const [address, zone] = host.split('%');
   // Interface names are case-sensitive.
-  const whole = zone === undefined ? host.toLowerCase() : `${address!.toLowerCase()}%${zone}`;
-  return net.isIPv6(host) ? `[${whole}]:${port}` : `${whole}:${port}`;
+  const normalizedHost = zone === undefined ? host.toLowerCase() : `${address!.toLowerCase()}%${zone}`;
+  return net.isIPv6(host) ? `[${normalizedHost}]:${port}` : `${normalizedHost}:${port}`;
 }
 
 /** Returns the host without its IPv6 zone, which is meaningful only on this machine (RFC 6874, 1). */

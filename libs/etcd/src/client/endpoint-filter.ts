@@ -54,8 +54,10 @@ export class EndpointFilter {
     return {
       lookup: (_host, { all }, done) => {
         this.#resolveService(address).then(
-          (found) =>
-            all === true ? done(null, [...found]) : done(null, found[0]!.address, found[0]!.family),
+          (addresses) =>
+            all === true
+              ? done(null, [...addresses])
+              : done(null, addresses[0]!.address, addresses[0]!.family),
           (error: unknown) => done(error as NodeJS.ErrnoException, ''),
         );
       },
@@ -68,8 +70,8 @@ export class EndpointFilter {
    */
   async #resolveService(address: EndpointAddress): ReturnType<NameResolver['lookup']> {
     const { host, port } = address;
-    const found = await this.#resolver.lookup(host);
-    for (const { address: ip } of found) {
+    const addresses = await this.#resolver.lookup(host);
+    for (const { address: ip } of addresses) {
       if (this.allows({ host: ip, port })) continue;
       const services = (await this.#reverseLookup(ip)).filter((name) => serviceNamespace(name) !== undefined);
       const isAllowed = (name: string): boolean =>
@@ -78,7 +80,7 @@ export class EndpointFilter {
       if (services.length > 0 && !services.some(isAllowed))
         throw this.#notAllowedError(address, 'resolves to a Service in another namespace');
     }
-    return found;
+    return addresses;
   }
 
   /** A DNS failure other than a missing record fails the connection, because the address could not be checked. */

@@ -151,10 +151,10 @@ export class Endpoint {
 
   /** Closes the connection if no call is using it. */
   closeIfIdle(): void {
-    const resting = this.#connection;
-    resting?.then(
+    const idleConnection = this.#connection;
+    idleConnection?.then(
       ({ session, calls }) => {
-        if (calls > 0 || this.#connection !== resting) return;
+        if (calls > 0 || this.#connection !== idleConnection) return;
         this.#connection = undefined;
         session.close();
       },

@@ -78,16 +78,16 @@ export function combineFailures(action: string, failures: readonly EtcdError[]):
   if (first !== undefined && failures.length === 1) return first;
   const cancellation = failures.find(({ code }) => code === 'etcd.cancelled');
   if (cancellation !== undefined) return cancellation;
-  const same = first !== undefined && failures.every((failure) => failure.code === first.code);
+  const haveSameCode = first !== undefined && failures.every((failure) => failure.code === first.code);
   const lines = failures.map((failure) => `\n  ${failure.message}`).join('');
   return new EtcdError(
-    same ? first.code : 'etcd.unreachable',
+    haveSameCode ? first.code : 'etcd.unreachable',
     `None of the ${failures.length} endpoints could be used to ${action}:${lines}`,
     {
       advice:
         sharedAdvice(failures) ?? 'Check the endpoints, and whether a majority of the members is running.',
       retryable: failures.some((failure) => failure.retryable),
-      context: { reason: same ? first.context['reason'] : undefined },
+      context: { reason: haveSameCode ? first.context['reason'] : undefined },
       cause: first,
       failures,
     },

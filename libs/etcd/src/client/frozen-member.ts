@@ -69,9 +69,9 @@ async function isOnlyMemberSilent({ watched, others }: MemberProbes): Promise<bo
   const answersWithin = (ms: number): Promise<boolean> => withTimeoutOr(answer, ms, () => false);
   if (await answersWithin(ANSWER_MS)) return false;
   const otherAnswer = Promise.withResolvers<boolean>();
-  const asked = others().map(async (probe) => {
+  const requests = others().map(async (probe) => {
     if (await probe()) otherAnswer.resolve(true);
   });
-  Promise.all(asked).then(() => otherAnswer.resolve(false), otherAnswer.reject);
+  Promise.all(requests).then(() => otherAnswer.resolve(false), otherAnswer.reject);
   return (await otherAnswer.promise) && !(await answersWithin(GRACE_MS));
 }

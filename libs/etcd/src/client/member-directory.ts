@@ -39,12 +39,12 @@ export class MemberDirectory {
   #cluster: { readonly id: bigint; readonly endpoint: Endpoint } | undefined;
 
   constructor(
-    given: readonly Endpoint[],
+    configuredEndpoints: readonly Endpoint[],
     settings: EndpointSettings,
     session: Session,
     options: { onlyGiven: boolean },
   ) {
-    this.#given = given;
+    this.#given = configuredEndpoints;
     this.#settings = settings;
     this.#session = session;
     this.#onlyGiven = options.onlyGiven;
@@ -57,11 +57,11 @@ export class MemberDirectory {
    * @param onUnreachable called for each endpoint that fails while another one answers
    */
   async identifyCluster(onUnreachable?: (error: EtcdError) => void): Promise<bigint> {
-    const asked = this.#given.map((endpoint) => this.#identifyMember(endpoint));
-    await Promise.any(asked).catch((error: unknown) => {
+    const requests = this.#given.map((endpoint) => this.#identifyMember(endpoint));
+    await Promise.any(requests).catch((error: unknown) => {
       throw combineFailures('connect', unpackFailures(error));
     });
-    for (const result of await collectSettledWithin(asked, GRACE_MS)) {
+    for (const result of await collectSettledWithin(requests, GRACE_MS)) {
       if (!(result instanceof EtcdError)) continue;
       if (result.code === 'etcd.different-clusters') throw result;
       onUnreachable?.(result);
@@ -95,7 +95,9 @@ export class MemberDirectory {
 
   #searchBalancers(): Promise<void> {
     if (this.#search !== undefined) return this.#search;
-    const search = Promise.all(this.#given.map((given) => this.#searchBehindBalancer(given))).then(() => {
+    const search = Promise.all(
+      this.#given.map((configuredEndpoint) => this.#searchBehindBalancer(configuredEndpoint)),
+    ).then(() => {
       setTimeout(() => {
         if (this.#search === search) this.#search = undefined;
       }, RETRY_AFTER_MS).unref();
@@ -103,24 +105,26 @@ export class MemberDirectory {
     return (this.#search = search);
   }
 
-  async #searchBehindBalancer(given: Endpoint): Promise<void> {
-    const first = await this.#identifyMember(given).catch(() => undefined);
+  async #searchBehindBalancer(configuredEndpoint: Endpoint): Promise<void> {
+    const first = await this.#identifyMember(configuredEndpoint).catch(() => undefined);
     if (first === undefined) return;
-    const found = await findBalancedMembers({
+    const balancedMembers = await findBalancedMembers({
       first,
-      wanted: this.members?.length ?? Infinity,
-      connect: () => new Endpoint(given.address, this.#settings),
+      memberCount: this.members?.length ?? Infinity,
+      connect: () => new Endpoint(configuredEndpoint.address, this.#settings),
       identify: (endpoint) => this.#requestMemberId(endpoint),
     });
-    for (const [id, endpoint] of found) {
+    for (const [id, endpoint] of balancedMembers) {
       this.#balanced.get(id)?.closeIfIdle();
       this.#balanced.set(id, endpoint);
     }
   }
 
   async #findDirectEndpoint(member: Member): Promise<Endpoint> {
-    const given = await firstSuccess(this.#given.map((endpoint) => this.#verifyIdentity(member, endpoint)));
-    if (given instanceof Endpoint) return given;
+    const configuredMatch = await firstSuccess(
+      this.#given.map((endpoint) => this.#verifyIdentity(member, endpoint)),
+    );
+    if (configuredMatch instanceof Endpoint) return configuredMatch;
     if (this.#onlyGiven) {
       throw unreachableMemberError(
         member,
@@ -168,9 +172,9 @@ export class MemberDirectory {
   getOrCreateEndpoint(text: string): Endpoint {
     const address = parseEndpoint(text);
     const key = addressKey(address);
-    const known =
+    const knownEndpoint =
       this.#given.find((endpoint) => addressKey(endpoint.address) === key) ?? this.#advertised.get(key);
-    if (known !== undefined) return known;
+    if (knownEndpoint !== undefined) return knownEndpoint;
     const endpoint = new Endpoint(this.#requiresTls ? withTls(address) : address, this.#settings);
     this.#advertised.set(key, endpoint);
     return endpoint;
@@ -204,17 +208,17 @@ export class MemberDirectory {
   }
 
   #identifyMember(endpoint: Endpoint): Promise<bigint> {
-    const known = this.#identities.get(endpoint);
-    if (known !== undefined) return known;
-    const asking = this.#requestMemberId(endpoint);
-    this.#identities.set(endpoint, asking);
-    asking.catch(() => {
+    const knownIdentity = this.#identities.get(endpoint);
+    if (knownIdentity !== undefined) return knownIdentity;
+    const request = this.#requestMemberId(endpoint);
+    this.#identities.set(endpoint, request);
+    request.catch(() => {
       const forget = () => {
-        if (this.#identities.get(endpoint) === asking) this.#identities.delete(endpoint);
+        if (this.#identities.get(endpoint) === request) this.#identities.delete(endpoint);
       };
       setTimeout(forget, RETRY_AFTER_MS).unref();
     });
-    return asking;
+    return request;
   }
 
   async #requestMemberId(endpoint: Endpoint): Promise<bigint> {
@@ -261,10 +265,10 @@ function wrongMemberError({ address }: Endpoint, member: Member, id: bigint): Et
   );
 }
 
-function unreachableMemberError(member: Member, why: string, advice: string): EtcdError {
+function unreachableMemberError(member: Member, reason: string, advice: string): EtcdError {
   return new EtcdError(
     'etcd.unreachable',
-    `The member ${describeMember(member)} cannot be reached: ${why}.`,
+    `The member ${describeMember(member)} cannot be reached: ${reason}.`,
     {
       advice,
       context: { member: member.id },
@@ -307,9 +311,9 @@ function unusableUrlError(url: string, member: Member, cause: EtcdError): EtcdEr
 }
 
 /** Returns the first endpoint that succeeds, or all errors if none does. */
-async function firstSuccess(asked: readonly Promise<Endpoint>[]): Promise<Endpoint | EtcdError[]> {
+async function firstSuccess(requests: readonly Promise<Endpoint>[]): Promise<Endpoint | EtcdError[]> {
   try {
-    return await Promise.any(asked);
+    return await Promise.any(requests);
   } catch (error) {
     return unpackFailures(error);
   }

@@ -16,30 +16,34 @@ const FAILURE_BUDGET_MS = 2_000;
  * member that it first reached, so one connection is kept for each member. The caller closes them.
  *
  * @param options.first the member that the existing connection leads to
- * @param options.wanted the search ends when it has found this many members, including `first`
+ * @param options.memberCount the search ends when it has found this many members, including `first`
  * @returns the new connections by member id
  */
 export async function findBalancedMembers(options: {
   readonly first: bigint;
-  readonly wanted: number;
+  readonly memberCount: number;
   readonly connect: () => Endpoint;
   readonly identify: (endpoint: Endpoint) => Promise<bigint>;
 }): Promise<Map<bigint, Endpoint>> {
-  const { first, wanted, connect, identify } = options;
-  const found = new Map<bigint, Endpoint>();
+  const { first, memberCount, connect, identify } = options;
+  const endpointsByMember = new Map<bigint, Endpoint>();
   const began = performance.now();
-  for (let connections = 0; connections < (found.size === 0 ? PROBES : MAX_CONNECTIONS); connections++) {
-    if (found.size + 1 >= wanted) break;
+  for (
+    let connections = 0;
+    connections < (endpointsByMember.size === 0 ? PROBES : MAX_CONNECTIONS);
+    connections++
+  ) {
+    if (endpointsByMember.size + 1 >= memberCount) break;
     const endpoint = connect();
     try {
       const id = await identify(endpoint);
-      if (id === first || found.has(id)) endpoint.close();
-      else found.set(id, endpoint);
+      if (id === first || endpointsByMember.has(id)) endpoint.close();
+      else endpointsByMember.set(id, endpoint);
     } catch (error) {
       endpoint.close();
       if (!(error instanceof EtcdError)) throw error;
       if (performance.now() - began > FAILURE_BUDGET_MS) break;
     }
   }
-  return found;
+  return endpointsByMember;
 }

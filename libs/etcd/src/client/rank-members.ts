@@ -75,7 +75,7 @@ function rankMember(
     };
   }
   const lag = front > status.raftAppliedIndex ? front - status.raftAppliedIndex : 0n;
-  const against = {
+  const drawbacks = {
     corrupt: hasAlarm(alarms, member, 'CORRUPT'),
     learner: status.isLearner || member.isLearner,
     leaderless: status.leader === undefined,
@@ -83,13 +83,13 @@ function rankMember(
     leads: status.leader === status.memberId,
   };
   const reasons = [
-    against.corrupt && 'etcd has raised a CORRUPT alarm',
-    against.learner && 'is a learner',
-    against.leaderless && 'sees no leader',
-    against.behind && `is ${lag} entries behind`,
-    against.leads && 'is the leader',
+    drawbacks.corrupt && 'etcd has raised a CORRUPT alarm',
+    drawbacks.learner && 'is a learner',
+    drawbacks.leaderless && 'sees no leader',
+    drawbacks.behind && `is ${lag} entries behind`,
+    drawbacks.leads && 'is the leader',
   ].filter((reason) => reason !== false);
-  const places = Object.values(against).map(Number);
+  const places = Object.values(drawbacks).map(Number);
   return {
     ranked: {
       member,
@@ -136,9 +136,9 @@ function selectAlarms(alarms: readonly Alarm[] | EtcdError, member: Member): Ala
 
 function compareRanks(one: Ordered['order'], other: Ordered['order']): number {
   for (const [index, value] of one.entries()) {
-    const against = other[index];
-    if (against === undefined || value === against) continue;
-    return value < against ? -1 : 1;
+    const otherValue = other[index];
+    if (otherValue === undefined || value === otherValue) continue;
+    return value < otherValue ? -1 : 1;
   }
   return 0;
 }

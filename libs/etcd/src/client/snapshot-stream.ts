@@ -118,22 +118,22 @@ class SnapshotReader {
    */
   #passToSink(pieces: readonly Uint8Array[], from: number): boolean {
     for (let at = from; at < pieces.length && !this.#over; at++) {
-      const passed = this.#onBlob(pieces[at]!);
-      if (passed !== undefined) {
-        this.#pauseUntil(passed, () => this.#passToSink(pieces, at + 1));
+      const backpressure = this.#onBlob(pieces[at]!);
+      if (backpressure !== undefined) {
+        this.#pauseUntil(backpressure, () => this.#passToSink(pieces, at + 1));
         return false;
       }
     }
     return true;
   }
 
-  #pauseUntil(until: Promise<void>, then: () => boolean): void {
+  #pauseUntil(until: Promise<void>, continuation: () => boolean): void {
     this.#call.answer.pause();
     this.#watchdog.suspend();
     const resumeReading = () => {
       if (this.#over) return;
       this.#watchdog.resume();
-      if (then()) this.#call.answer.resume();
+      if (continuation()) this.#call.answer.resume();
     };
     until.then(resumeReading).catch((error: unknown) => this.#fail(error as Error));
   }
@@ -417,8 +417,8 @@ export class SnapshotDecoder {
   }
 }
 
-function malformedStreamError(what: string): EtcdError {
-  return new EtcdError('etcd.bad-response', `The snapshot stream cannot be decoded: it has ${what}.`, {
+function malformedStreamError(detail: string): EtcdError {
+  return new EtcdError('etcd.bad-response', `The snapshot stream cannot be decoded: it has ${detail}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });
 }

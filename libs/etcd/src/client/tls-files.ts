@@ -14,8 +14,8 @@ const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();
  * @throws EtcdError `etcd.file`, which names the file and the problem
  */
 export function loadSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
-  const known = loading.get(settings);
-  if (known !== undefined) return known;
+  const cachedFiles = loading.get(settings);
+  if (cachedFiles !== undefined) return cachedFiles;
   const context = buildSecureContext(settings).finally(() => loading.delete(settings));
   loading.set(settings, context);
   return context;

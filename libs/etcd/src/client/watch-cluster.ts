@@ -45,7 +45,7 @@ export async function* watchCluster(
   let interruption: { readonly member: Member | undefined; readonly error: EtcdError } | undefined;
   for (let failures = 0; ; failures++) {
     let member: Member | undefined;
-    const begun = performance.now();
+    const startedAt = performance.now();
     try {
       member = chooseMember(await unlessCancelled(cluster.members(), signal), failed);
       if (interruption !== undefined) {
@@ -75,7 +75,7 @@ export async function* watchCluster(
         continue;
       }
       // On an idle cluster no revision resets the count, so occasional disconnections must not add up.
-      if (performance.now() - begun > LASTING_MS && getErrorCode(error) !== 'etcd.stalled') failures = 0;
+      if (performance.now() - startedAt > LASTING_MS && getErrorCode(error) !== 'etcd.stalled') failures = 0;
       // A busy member may need long for a backlog of large revisions, and it starts over with each new watch.
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;
       const pause = PAUSES_MS[failures];
@@ -90,9 +90,9 @@ export async function* watchCluster(
 /** Returns the best voter that has not failed, or the best voter if all have failed. */
 function chooseMember(members: readonly RankedMember[], failed: Set<string>): Member {
   const usable = members.filter(({ member, excluded }) => excluded === undefined && !member.isLearner);
-  const fresh = usable.find(({ member }) => !failed.has(member.id));
-  if (fresh === undefined) failed.clear();
-  const best = fresh ?? usable[0];
+  const untriedMember = usable.find(({ member }) => !failed.has(member.id));
+  if (untriedMember === undefined) failed.clear();
+  const best = untriedMember ?? usable[0];
   if (best !== undefined) return best.member;
   throw new EtcdError('etcd.unreachable', 'No voting member of the cluster can be reached.', {
     advice: members.find(({ excluded }) => excluded !== undefined)?.excluded,

@@ -89,7 +89,7 @@ export async function* watchMember(
   const call = await start(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
   const { endpoint, answer, cancel, probes } = call;
   const position = new WatchProgress(from, before);
-  const over = new AbortController();
+  const watchEnd = new AbortController();
   let failure: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
   try {
@@ -103,14 +103,14 @@ export async function* watchMember(
       failure ??= laggingError(endpoint, position.last, lagTimeoutMs);
       cancel();
     };
-    const asked = { clusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
-    waitUntilMemberLags(position, asked, over.signal).then(cancelLaggingWatch, () => undefined);
+    const lagOptions = { clusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
+    waitUntilMemberLags(position, lagOptions, watchEnd.signal).then(cancelLaggingWatch, () => undefined);
     const abandonFrozenMember = (error: EtcdError): void => {
       failure = error;
       probes.abandon(error);
       cancel();
     };
-    waitUntilMemberFreezes(endpoint, probes, () => position.heardAt, over.signal).then(
+    waitUntilMemberFreezes(endpoint, probes, () => position.heardAt, watchEnd.signal).then(
       abandonFrozenMember,
       () => undefined,
     );
@@ -120,16 +120,21 @@ export async function* watchMember(
       if (response.isCanceled) {
         throw call.describe({ code: GRPC.UNKNOWN, details: response.cancelReason });
       }
-      for (const whole of position.addResponse(response)) {
+      for (const completeRevision of position.addResponse(response)) {
         position.isAwaited = false;
-        yield whole;
+        yield completeRevision;
         position.isAwaited = true;
-        if (options.fragments === true && whole.events.length > 0 && whole.revision > call.revision) return;
+        if (
+          options.fragments === true &&
+          completeRevision.events.length > 0 &&
+          completeRevision.revision > call.revision
+        )
+          return;
       }
     }
     throw failure ?? call.describe(await call.status);
   } finally {
-    over.abort();
+    watchEnd.abort();
     signal?.removeEventListener('abort', cancel);
     cancel();
   }
@@ -176,9 +181,9 @@ class WatchProgress {
   addResponse({ header, isCreated, isFragment, events }: WatchResponse): WatchedRevision[] {
     if (events.length === 0) return isCreated ? [] : [{ revision: header.revision, events }];
     this.#memberRevision = header.revision;
-    const whole: WatchedRevision[] = [];
+    const completeRevisions: WatchedRevision[] = [];
     const finishRevision = (): void => {
-      if (this.#events.length > 0) whole.push({ revision: this.last, events: this.#events });
+      if (this.#events.length > 0) completeRevisions.push({ revision: this.last, events: this.#events });
       this.#events = [];
     };
     for (const event of events) {
@@ -189,7 +194,7 @@ class WatchProgress {
       this.#events.push(event);
     }
     if (!isFragment) finishRevision();
-    return whole;
+    return completeRevisions;
   }
 
   /**
@@ -198,8 +203,8 @@ class WatchProgress {
    */
   #requireKnown({ revision, keyValue }: WatchedEvent): void {
     if (this.#before === undefined) return;
-    for (const known of this.#before) {
-      if (Buffer.compare(known, keyValue.subarray(0, known.length)) === 0) return;
+    for (const earlierPrefix of this.#before) {
+      if (Buffer.compare(earlierPrefix, keyValue.subarray(0, earlierPrefix.length)) === 0) return;
     }
     throw clusterRestoredError(`now has different changes in revision ${revision}`);
   }
@@ -234,11 +239,11 @@ async function waitUntilMemberLags(
     const { last } = position;
     const time = new Date();
     // Ignore failures: without a quorum, the member cancels the watch itself.
-    const wanted = await clusterRevision().catch(() => 0n);
+    const targetRevision = await clusterRevision().catch(() => 0n);
     await sleep(settleMs, undefined, { signal });
-    if (wanted >= last) onClusterRevision?.(wanted, time);
+    if (targetRevision >= last) onClusterRevision?.(targetRevision, time);
     await sleep(timeoutMs - settleMs, undefined, { signal });
-    if (position.reachedRevision() < wanted && position.isAwaited) return;
+    if (position.reachedRevision() < targetRevision && position.isAwaited) return;
   }
 }
 
@@ -261,8 +266,12 @@ function compactedError(endpoint: string, from: bigint, compactRevision: bigint)
   );
 }
 
-function clusterRestoredError(what: string): EtcdError {
-  return new EtcdError('etcd.restored', `The cluster ${what}: it has been restored, or has lost its data.`, {
-    advice: 'Take a snapshot, and restart continuous backup from there.',
-  });
+function clusterRestoredError(detail: string): EtcdError {
+  return new EtcdError(
+    'etcd.restored',
+    `The cluster ${detail}: it has been restored, or has lost its data.`,
+    {
+      advice: 'Take a snapshot, and restart continuous backup from there.',
+    },
+  );
 }

@@ -22,7 +22,7 @@ export async function narrowToPrefix(
   prefix: Uint8Array,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary, map, whole = snapshot } = snapshot;
+  const { cluster, summary, map, original = snapshot } = snapshot;
   if (summary.encoding !== 'rows')
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
@@ -55,8 +55,8 @@ export async function narrowToPrefix(
     ...snapshot,
     summary: { ...summary, rows: { ...summary.rows, total } },
     map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
-    whole: { summary: whole.summary, map: whole.map },
-    below: { prefix, keys },
+    original: { summary: original.summary, map: original.map },
+    keySubset: { prefix, keys },
   };
 }
 
@@ -69,12 +69,12 @@ function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError
 
 /** @param before the last revision before the keys were deleted */
 function noKeysWithPrefixError(
-  { summary, whole }: OpenedSnapshot,
+  { summary, original }: OpenedSnapshot,
   prefix: Uint8Array,
   before: number,
 ): SnapshotOperationError {
   const { id, revision } = summary;
-  const isHeld = before >= revisionRange(whole?.summary ?? summary).from;
+  const isHeld = before >= revisionRange(original?.summary ?? summary).from;
   return new SnapshotOperationError(
     'look.no-such-key',
     `no key begins with ${formatKey(latin1(prefix))} in snapshot ${id}, at revision ${revision}${isHeld ? `: their deletion began at revision ${before + 1}` : ''}`,

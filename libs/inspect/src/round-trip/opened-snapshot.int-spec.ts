@@ -129,7 +129,7 @@ for (const version of testedEtcdVersions()) {
           const { kvs } = await client.range(prefix, { rangeEnd, revision: BigInt(revision) });
           const found = await etcd.client.range('\0', ALL);
           expect(found).toMatchObject({ kvs, revision: BigInt(revision) });
-          expect(part.below?.keys).toBe(kvs.length);
+          expect(part.keySubset?.keys).toBe(kvs.length);
           const { hash } = await etcd.client.hashKV();
           expect(await computeExpectedHashKV(part, 0)).toEqual({ hash, revision, compactRevision });
           const leases = await asked('--endpoints', etcd.member.address, 'lease', 'list', '-w', 'json');

@@ -235,7 +235,7 @@ return 'ok'
  * Replaces a staged chunk with its encrypted store object. If two workers do this, the first one wins.
  * ARGV: backup, attempt, name, digest, bytes, keepMs, mac. Returns { form, digest, size }.
  */
-export const SEALED = redisScript(`${ACCOUNTING}
+export const REPLACE_WITH_ENCRYPTED = redisScript(`${ACCOUNTING}
 local backup, attempt, name, digest = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local lease = backup .. '/' .. attempt .. '/' .. name
 local ours = dataKey(lease, { form = 'sealed', digest = digest })

@@ -7,7 +7,7 @@ import { keys } from '../redis/key-names.ts';
 import { runScript } from '../redis/run-script.ts';
 import { MAX_DRAFT_BYTES, Staging, type StagingLimits } from './staging.ts';
 import { type NumberedChunk } from './watch-stored-chunks.ts';
-import { ARRIVED, RESERVE, SEALED } from './staging-scripts.ts';
+import { ARRIVED, RESERVE, REPLACE_WITH_ENCRYPTED } from './staging-scripts.ts';
 
 const KIB = 1024;
 const WIDE: StagingLimits = {
@@ -354,7 +354,7 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     await staging.reserveAndPut(ref, 'main', randomBytes(10));
     const base = keys.staging(redis.prefix);
     const sealed = [ref.backup, ref.attempt, '0', 'ab', 5, WIDE.expiryMs];
-    expect(await runScript(redis.client, SEALED, base, sealed)).toEqual(['lost']);
+    expect(await runScript(redis.client, REPLACE_WITH_ENCRYPTED, base, sealed)).toEqual(['lost']);
     expect(await staging.stateOf(ref)).toMatchObject({ form: 'plain' });
     await redis.client.unlink(`${base}:data:${ref.backup}/${ref.attempt}/0`);
     expect(await runScript(redis.client, ARRIVED, base, [ref.backup, ref.attempt, '0', WIDE.expiryMs])).toBe(

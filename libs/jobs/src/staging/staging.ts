@@ -12,7 +12,7 @@ import {
   END_BACKUP,
   LEAVE,
   RESERVE,
-  SEALED,
+  REPLACE_WITH_ENCRYPTED,
   STATE,
   STORED,
   SWEEP,
@@ -136,7 +136,7 @@ export class Staging {
     await this.#writeData(`${lease}:${digest}`, bytes);
     const state = parseChunkState(
       await this.#runScript(
-        SEALED,
+        REPLACE_WITH_ENCRYPTED,
         ref.backup,
         ref.attempt,
         ref.sequence,

@@ -87,9 +87,9 @@ export function findClusterHoles<
   const byTimeline = Map.groupBy(segments, ({ etcdCluster, timeline }) =>
     clusterTimelineKey(etcdCluster, timeline),
   );
-  return [...byTimeline].flatMap(([key, own]) => {
+  return [...byTimeline].flatMap(([key, timelineSegments]) => {
     const bases = live.filter((each) => keyOf(each) === key);
-    return findHoles(own, bases.map(spanOfSnapshot), bases.at(-1) === live.at(-1));
+    return findHoles(timelineSegments, bases.map(spanOfSnapshot), bases.at(-1) === live.at(-1));
   });
 }
 

@@ -63,10 +63,10 @@ export interface Agreement {
   readonly sharedRevision: number;
 }
 
-export function compareCheckpoints(ours: Checkpoints, theirs: Checkpoints): Agreement {
+export function compareCheckpoints(leftCheckpoints: Checkpoints, rightCheckpoints: Checkpoints): Agreement {
   let [hasDiverged, sharedRevision] = [false, 0];
-  for (const [revision, checkpoint] of ours) {
-    const other = theirs.get(revision);
+  for (const [revision, checkpoint] of leftCheckpoints) {
+    const other = rightCheckpoints.get(revision);
     if (checkpointsDiffer(checkpoint, other)) hasDiverged = true;
     else if (other !== undefined) sharedRevision = Math.max(sharedRevision, revision);
   }

@@ -59,17 +59,18 @@ export async function deriveTimelines(
   };
   for (const [index, snapshot] of snapshots.entries()) {
     if (runs.length > 0) await assignRunsBefore(Date.parse(snapshot.time), snapshots.slice(index));
-    const own = getOrCreateHistory(snapshot.etcd.clusterId);
-    let draft = await findTimeline(snapshot, own, drafts, rows);
+    const clusterHistory = getOrCreateHistory(snapshot.etcd.clusterId);
+    let draft = await findTimeline(snapshot, clusterHistory, drafts, rows);
     if (draft === undefined)
       drafts.push(
         (draft = { etcdCluster: snapshot.etcd.clusterId, number: undefined, snapshots: [], segments: [] }),
       );
-    if (draft !== own.current) endTimeline(own, Date.parse(snapshot.time));
-    own.current = draft;
+    if (draft !== clusterHistory.current) endTimeline(clusterHistory, Date.parse(snapshot.time));
+    clusterHistory.current = draft;
     draft.number ??= snapshot.etcd.timeline;
     draft.snapshots.push(snapshot);
-    for (const run of own.waiting.splice(0)) if (!(await rows.isUndone(run, snapshot))) own.runs.push(run);
+    for (const run of clusterHistory.waiting.splice(0))
+      if (!(await rows.isUndone(run, snapshot))) clusterHistory.runs.push(run);
   }
   await assignRunsBefore(Infinity, []);
   for (const each of histories.values()) endTimeline(each, Infinity);
@@ -116,8 +117,8 @@ async function assignRunToTimeline(
   const base = history.current?.snapshots.at(-1);
   if (base === undefined) return void history.waiting.push(run);
   if (first.missed !== undefined) return void history.runs.push(run);
-  const known = history.runs.flat();
-  const hasFallen = known.some(
+  const knownPieces = history.runs.flat();
+  const hasFallen = knownPieces.some(
     ({ to, receivedMs }) =>
       to > first.to && receivedMs < first.receivedMs - SKEW_MS && first.writeTimes !== '',
   );
@@ -125,7 +126,7 @@ async function assignRunToTimeline(
     endTimeline(history, first.receivedMs);
     return void history.waiting.push(run);
   }
-  const isResumed = first.after <= base.revision || known.some(({ to }) => to === first.after);
+  const isResumed = first.after <= base.revision || knownPieces.some(({ to }) => to === first.after);
   const hasOwnBase = upcoming.some(
     ({ etcd, revision }) => etcd.clusterId === first.etcdCluster && revision >= first.after,
   );
@@ -177,9 +178,9 @@ class RowComparison {
     if (later.revision < earlier.revision) return true;
     const keptAllRows =
       later.parent === earlier.id && later.rows.total - later.rows.new === earlier.rows.total;
-    const found = keptAllRows ? undefined : await this.#read(later, earlier.revision);
-    const expected = found && (earlier.lastRowCrc ?? (await this.#read(earlier, earlier.revision))?.crc);
-    return expected !== undefined && expected !== found?.crc;
+    const checksums = keptAllRows ? undefined : await this.#read(later, earlier.revision);
+    const expected = checksums && (earlier.lastRowCrc ?? (await this.#read(earlier, earlier.revision))?.crc);
+    return expected !== undefined && expected !== checksums?.crc;
   }
 
   /** Whether a run ended before a snapshot was taken, and the snapshot lacks the run's last write. */
@@ -187,10 +188,10 @@ class RowComparison {
     const last = run.at(-1)!;
     if (last.missed !== undefined || last.receivedMs > Date.parse(snapshot.time)) return false;
     if (last.to > snapshot.revision) return true;
-    const found = await this.#read(snapshot, last.to);
-    if (found === undefined) return false;
-    if (last.lastCrc !== undefined) return last.lastCrc !== found.crc;
-    return last.last !== undefined && last.epoch === found.epoch && last.last !== found.hash;
+    const checksums = await this.#read(snapshot, last.to);
+    if (checksums === undefined) return false;
+    if (last.lastCrc !== undefined) return last.lastCrc !== checksums.crc;
+    return last.last !== undefined && last.epoch === checksums.epoch && last.last !== checksums.hash;
   }
 
   /** Whether a segment starts from a different row than the snapshot has at that revision. */
@@ -198,8 +199,8 @@ class RowComparison {
     { after, before }: SegmentOutline,
     snapshot: SnapshotSummary,
   ): Promise<boolean> {
-    const found = before === undefined ? undefined : await this.#read(snapshot, after);
-    return found !== undefined && found.crc !== before;
+    const checksums = before === undefined ? undefined : await this.#read(snapshot, after);
+    return checksums !== undefined && checksums.crc !== before;
   }
 
   async #read(
@@ -210,8 +211,8 @@ class RowComparison {
       return undefined;
     const read = async () => {
       const { map, record } = await readSnapshot(this.#cluster, summary.id);
-      const found = await readRowChecksums(this.#cluster, map, revision);
-      return found && { ...found, epoch: record.epoch };
+      const checksums = await readRowChecksums(this.#cluster, map, revision);
+      return checksums && { ...checksums, epoch: record.epoch };
     };
     return ignoreObjectError(read(), this.#signal);
   }

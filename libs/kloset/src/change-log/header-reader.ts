@@ -43,8 +43,8 @@ export function createHeaderReader(
     return readOnce(store, `indexed ${key}`, () => {
       const claimed = { object, epoch: entry.epoch, headers: fromIndexEntry(index!, entry, object) };
       const isTrue = async (): Promise<boolean> => {
-        const found = await ignoreObjectError(readDirectly(), signal);
-        return found !== undefined && digestWithoutActivity(found) === digestWithoutActivity(claimed);
+        const result = await ignoreObjectError(readDirectly(), signal);
+        return result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(claimed);
       };
       store.memo?.claims.set(name, { timeMs: +timeOfId(id), isTrue });
       return Promise.resolve(claimed);

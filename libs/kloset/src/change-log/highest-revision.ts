@@ -35,8 +35,8 @@ export async function findHighestRevision(
   await withSummaryCache(cluster, listing, (read) =>
     forEachConcurrently(listing.snapshots, { atOnce: READS_AT_ONCE }, async (id) => {
       signal?.throwIfAborted();
-      const found = await ignoreObjectError(read(id), signal);
-      if (found !== undefined) add(found.summary.revision, found.summary.etcd.clusterId);
+      const result = await ignoreObjectError(read(id), signal);
+      if (result !== undefined) add(result.summary.revision, result.summary.etcd.clusterId);
     }),
   );
   for await (const segment of readSegmentHeaders(cluster, new Date(1), signal))

@@ -109,9 +109,9 @@ export function listJoinedSegments(beginning: Uint8Array, name: string): readonl
   let offset = HEADER_BYTES + reader.position + SIGNATURE_BYTES;
   const entries = parseJsonWithSchema(schema, directory, name).stretches;
   const segments = entries.map(({ id, arrived, epoch, head, chunk: size }): Placed => {
-    const placed = { id, arrived: new Date(arrived), epoch, head: heads.raw(head), offset, size };
+    const placedSegment = { id, arrived: new Date(arrived), epoch, head: heads.raw(head), offset, size };
     offset += size;
-    return placed;
+    return placedSegment;
   });
   heads.requireEnd();
   return segments;

@@ -45,7 +45,7 @@ async function listFolder(
   folder: string,
   { after, before, signal }: ListOptions & { readonly before?: string | undefined },
 ): Promise<ListedSegment[]> {
-  const found: ListedSegment[] = [];
+  const objects: ListedSegment[] = [];
   const options = { after: after === undefined ? undefined : changeLogObjectName(cluster, after), signal };
   for await (const { name, modified, size } of store.storage.list(
     changeLogObjectName(cluster, folder),
@@ -54,9 +54,9 @@ async function listFolder(
     const { kind, id } = parseObjectName(name);
     if (kind !== 'followed') continue;
     if (before !== undefined && id >= before) break;
-    found.push({ id, modified, size });
+    objects.push({ id, modified, size });
   }
-  return found;
+  return objects;
 }
 
 /** Returns a text that sorts directly before all ids of a time. */
@@ -108,14 +108,15 @@ export async function listChangeLog(
   signal: AbortSignal | undefined,
 ): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
   // The recent segments are listed last. A roll-up that is written in between then hides nothing.
-  const ordinary = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
+  const ordinaryObjects = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
   const series = (await listSeries(cluster, signal)).filter((each) => +timeOfId(each) + SERIES_MS > sinceMs);
-  const recent = series.length === 0 ? [] : await listUncoveredSegments(cluster, series, ordinary, signal);
+  const recent =
+    series.length === 0 ? [] : await listUncoveredSegments(cluster, series, ordinaryObjects, signal);
   const { memo } = cluster.store;
   if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
   const boundary = idBoundary(sinceMs);
   return {
-    objects: sortBySegmentId([...ordinary, ...recent].filter(({ id }) => segmentIdOf(id) > boundary)),
+    objects: sortBySegmentId([...ordinaryObjects, ...recent].filter(({ id }) => segmentIdOf(id) > boundary)),
     series,
   };
 }
@@ -167,15 +168,15 @@ export async function listSeries({ store, id }: Place, signal: AbortSignal | und
 /**
  * Lists the recent segments that have no roll-up. A series whose roll-ups all exist costs no request.
  *
- * @param ordinary the objects from the time of the first series on
+ * @param ordinaryObjects the objects from the time of the first series on
  */
 async function listUncoveredSegments(
   cluster: Place,
   all: readonly string[],
-  ordinary: readonly ListedSegment[],
+  ordinaryObjects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
-  const findRollUp = createRollUpLookup(ordinary);
+  const findRollUp = createRollUpLookup(ordinaryObjects);
   const listOneSeries = async (series: string): Promise<ListedSegment[]> => {
     let number = 0;
     while (number < MAX_BATCHES - 1 && findRollUp({ series, number })?.isLast === false) number++;
@@ -198,8 +199,8 @@ export async function findRecentSegment(
   for (const series of await listSeries(cluster, signal)) {
     if (!fitsSeries(series, timeOfId(id))) continue;
     const listed = await listFolder(cluster, seriesPrefix(series), { signal });
-    const found = listed.find((each) => segmentIdOf(each.id) === id);
-    if (found !== undefined) return found;
+    const match = listed.find((each) => segmentIdOf(each.id) === id);
+    if (match !== undefined) return match;
   }
   return undefined;
 }

@@ -111,10 +111,11 @@ export function findMassDeletions(
   const findSurge = (minute: number, earliest: number): [number, number] | undefined => {
     if (deletionsInMinute(minute) === 0) return undefined;
     const start = Math.max(minute - WINDOW_MINUTES + 1, earliest);
-    const usual = median(
+    const usualDeletions = median(
       inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(deletionsInMinute),
     );
-    const excessDeletions = (each: number): number => Math.max(0, deletionsInMinute(each) - 2 * usual);
+    const excessDeletions = (each: number): number =>
+      Math.max(0, deletionsInMinute(each) - 2 * usualDeletions);
     const total = inclusiveRange(start, minute).reduce((sum, each) => sum + excessDeletions(each), 0);
     if (total < minKeys) return undefined;
     const before =
@@ -129,7 +130,7 @@ export function findMassDeletions(
     if (excessDeletions(last + 1) > 0) last++;
     return [first, last];
   };
-  const found: MassDeletion[] = [];
+  const massDeletions: MassDeletion[] = [];
   let earliest = -Infinity;
   for (const minute of minutes) {
     if (minute < earliest) continue;
@@ -140,13 +141,13 @@ export function findMassDeletions(
     const [first] = period;
     const last = Math.max(period[1], ...listNamespaceDeletions(...period).map((each) => each.last));
     const deletedNamespaces = listNamespaceDeletions(first, last).map(({ name }) => name);
-    found.push({
+    massDeletions.push({
       ...summarizeMassDeletion(byMinute, first, last, Math.max(first - 1, earliest)),
       deletedNamespaces: deletedNamespaces.length === 0 ? undefined : [...new Set(deletedNamespaces)],
     });
     earliest = last + 1;
   }
-  return found;
+  return massDeletions;
 }
 
 function withoutNamespaces(entry: SegmentActivity, patterns: readonly string[] | undefined): SegmentActivity {

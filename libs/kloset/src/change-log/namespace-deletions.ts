@@ -30,14 +30,14 @@ export function hasNamespaceDeletion({ kind, namespaces, terminating }: SegmentA
 export function findNamespaceDeletions(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
 ): NamespaceDeletion[] {
-  const found: NamespaceDeletion[] = [];
+  const namespaceDeletions: NamespaceDeletion[] = [];
   const unfinished = new Map<string, NamespaceDeletion>();
   const listNames = (entries: readonly SegmentActivity[] = []): string[] =>
     entries.flatMap(({ namespaces = [] }) => namespaces.map(([name]) => name));
   const begin = (name: string, first: number): void => {
     if (unfinished.has(name)) return;
-    found.push({ name, first, last: first });
-    unfinished.set(name, found.at(-1)!);
+    namespaceDeletions.push({ name, first, last: first });
+    unfinished.set(name, namespaceDeletions.at(-1)!);
   };
   for (const [minute, entries] of [...byMinute].sort(([a], [b]) => a - b)) {
     for (const name of entries.flatMap(({ terminating = [] }) => terminating)) begin(name, minute);
@@ -53,5 +53,5 @@ export function findNamespaceDeletions(
     }
     for (const name of removed) unfinished.delete(name);
   }
-  return found.sort((a, b) => a.first - b.first);
+  return namespaceDeletions.sort((a, b) => a.first - b.first);
 }

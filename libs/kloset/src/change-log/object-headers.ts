@@ -75,10 +75,10 @@ export async function readObjectHeaders(
   // A single segment is not cached, because it will soon be merged.
   const cache = isMany ? cluster.store.cache : undefined;
   const keptAs = segmentHeadersCacheName(cluster.id, object.id);
-  const kept = await cache?.get(keptAs);
-  if (kept !== undefined) {
+  const cachedBytes = await cache?.get(keptAs);
+  if (cachedBytes !== undefined) {
     try {
-      return decodeHeaders(kept);
+      return decodeHeaders(cachedBytes);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       await cache?.forget(keptAs);
@@ -113,11 +113,11 @@ function decodeMergedHeaders(
   object: ListedSegment,
   beginning: Uint8Array,
 ): readonly StoredSegment[] {
-  const held = new Set(cluster.ring.epochs.map((each) => each.epoch));
+  const availableEpochs = new Set(cluster.ring.epochs.map((each) => each.epoch));
   return verifyAndListSegmentsUnlessRevoked(cluster, object, beginning)
-    .filter((each) => held.has(each.epoch))
-    .map(({ arrived, offset, size, ...sealed }) => ({
-      ...openSegmentHeader(cluster, sealed),
+    .filter((each) => availableEpochs.has(each.epoch))
+    .map(({ arrived, offset, size, ...encryptedHeader }) => ({
+      ...openSegmentHeader(cluster, encryptedHeader),
       arrived,
       rows: { object: object.id, offset, size },
     }));

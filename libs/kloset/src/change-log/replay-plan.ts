@@ -64,10 +64,10 @@ function firstRetraction(
   candidates: readonly SegmentOutline[],
   start: number,
 ): Omit<ReplayPlan, 'segments'> | undefined {
-  const ahead = candidates.flatMap(({ id, missed }) =>
+  const laterRetractions = candidates.flatMap(({ id, missed }) =>
     missed !== undefined && missed[1] - 1 > start
       ? [{ reached: Math.max(missed[0], start), gapEnd: missed[1] - 1, retractedBy: id }]
       : [],
   );
-  return ahead.sort((a, b) => a.reached - b.reached)[0];
+  return laterRetractions.sort((a, b) => a.reached - b.reached)[0];
 }

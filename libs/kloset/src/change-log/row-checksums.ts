@@ -22,11 +22,11 @@ export async function readRowChecksums(
   revision: number,
 ): Promise<RowChecksums | undefined> {
   const loadTable = createTableLoader(cluster, tables);
-  const possible = rowChunks
+  const candidateChunks = rowChunks
     .filter(({ firstMain }) => firstMain <= revision)
     .sort((a, b) => b.firstMain - a.firstMain);
   // The row is nearly always in the chunk that starts last, so the other tables are rarely read.
-  for (const chunks of [possible.slice(0, 1), possible.slice(1)]) {
+  for (const chunks of [candidateChunks.slice(0, 1), candidateChunks.slice(1)]) {
     for await (const { count, main, sub, crc, hash } of iterateLiveRows(chunks, loadTable)) {
       for (let row = 0; row < count; row++) {
         if (main[row] !== revision || sub[row] !== 0) continue;

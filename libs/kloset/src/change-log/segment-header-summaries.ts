@@ -28,8 +28,8 @@ const ACTIVITY_FROM_INDEX = {
 };
 
 export function outlineSegment(header: StoredSegment): SegmentOutline {
-  const known = outlinesByHeader.get(header);
-  if (known !== undefined) return known;
+  const cachedOutline = outlinesByHeader.get(header);
+  if (cachedOutline !== undefined) return cachedOutline;
   // All outlines get the same fields in the same order, because V8 then processes a week of them several times faster.
   const outline = {
     id: header.id,
@@ -72,11 +72,15 @@ export function outlineSegment(header: StoredSegment): SegmentOutline {
 }
 
 /** Few of these checksums are ever compared, so they are computed on demand. */
-function createLaterRowCrcs(several: readonly (readonly number[])[]): SegmentOutline['laterRowCrcs'] {
+function createLaterRowCrcs(
+  multiRowRevisions: readonly (readonly number[])[],
+): SegmentOutline['laterRowCrcs'] {
   let crcs: Map<number, number> | undefined;
   return {
     get: (revision) =>
-      (crcs ??= new Map(several.map(([main, ...rows]) => [main!, checksumLaterRows(rows)]))).get(revision),
+      (crcs ??= new Map(multiRowRevisions.map(([main, ...rows]) => [main!, checksumLaterRows(rows)]))).get(
+        revision,
+      ),
   };
 }
 

@@ -104,10 +104,10 @@ async function readCorruptDigests(
 ): Promise<ReadonlySet<string>> {
   const { store } = cluster;
   const prefix = noteName(cluster.id, '');
-  const noted = await readOnce(store, prefix, async () =>
+  const notedDigests = await readOnce(store, prefix, async () =>
     readDamagedDigests(cluster, await listIds(store, prefix, signal), () => undefined),
   );
-  return new Set([...noted, ...(store.memo?.corruptDigests ?? [])]);
+  return new Set([...notedDigests, ...(store.memo?.corruptDigests ?? [])]);
 }
 
 /** @param objects all objects with segments of one hour */
@@ -119,7 +119,7 @@ async function readHeadersOfHour(
   isSecondLook = false,
 ): Promise<{ readonly found: readonly ObjectHeaders[]; readonly skipped: readonly SkippedObject[] }> {
   const skipped: SkippedObject[] = [];
-  let gone = 0;
+  let missingCount = 0;
   const skip = (object: ListedSegment, reason: SkippedObject['reason']): void =>
     void skipped.push({ ...object, id: segmentIdOf(object.id), reason });
   const read = async (object: ListedSegment): Promise<readonly ObjectHeaders[]> => {
@@ -130,19 +130,19 @@ async function readHeadersOfHour(
       return [{ ...all, headers }];
     } catch (error) {
       if (signal?.aborted === true || !isObjectError(error)) throw error;
-      if (error.code === 'storage.not-found' || error.code === 'object.missing') gone++;
+      if (error.code === 'storage.not-found' || error.code === 'object.missing') missingCount++;
       else skip(object, error.code === 'key.ended' ? 'revoked-key' : 'corrupt');
       return [];
     }
   };
-  const readAll = async (some: readonly ListedSegment[]) =>
-    (await mapConcurrently(some, HEADER_READS_AT_ONCE, read)).flat();
+  const readAll = async (batch: readonly ListedSegment[]) =>
+    (await mapConcurrently(batch, HEADER_READS_AT_ONCE, read)).flat();
   const joined = await readAll(objects.filter(({ id }) => isJoinedId(id)));
-  const known = new Set(joined.flatMap(({ headers }) => headers.map(({ id }) => id)));
-  const isUnknown = ({ id }: ListedSegment): boolean => !isJoinedId(id) && !known.has(segmentIdOf(id));
+  const joinedIds = new Set(joined.flatMap(({ headers }) => headers.map(({ id }) => id)));
+  const isUnknown = ({ id }: ListedSegment): boolean => !isJoinedId(id) && !joinedIds.has(segmentIdOf(id));
   const single = await readAll(objects.filter(isUnknown));
   // A prune has merged some objects since they were listed.
-  if (gone > 0 && !isSecondLook) {
+  if (missingCount > 0 && !isSecondLook) {
     const current = [
       ...(await listObjectsOfHour(cluster, objects[0]!.id, signal)),
       ...objects.filter(({ id }) => isRecentId(id)),
@@ -155,11 +155,11 @@ async function readHeadersOfHour(
       : [...joined, ...single].flatMap(({ headers }) =>
           headers.filter(({ digest }) => source.corrupt.has(digest)),
         );
-  const behind = await listSegmentsBehindRollUps(
+  const rolledUpSegments = await listSegmentsBehindRollUps(
     cluster,
     [...skipped.filter(isUnknown), ...withCorruptRows],
     signal,
     source.series,
   );
-  return { found: [...joined, ...single, ...(await readAll(behind.filter(isUnknown)))], skipped };
+  return { found: [...joined, ...single, ...(await readAll(rolledUpSegments.filter(isUnknown)))], skipped };
 }

@@ -1,7 +1,7 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { isIndexId, isRecentId } from '../format/change-log-names.ts';
-import { FOLLOWED_PREFIX, changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
+import { CHANGE_LOG_PREFIX, changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
 import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -30,7 +30,7 @@ export async function listClustersWithChangeLog({
   storage,
 }: Pick<Cluster['store'], 'storage'>): Promise<ReadonlySet<string> | undefined> {
   try {
-    return new Set(await storage.folders(FOLLOWED_PREFIX));
+    return new Set(await storage.folders(CHANGE_LOG_PREFIX));
   } catch (error) {
     if (!isObjectError(error)) throw error;
     return undefined;
@@ -76,17 +76,17 @@ export async function readHeaderBytes(
 ): Promise<Uint8Array> {
   const name = changeLogObjectName(cluster, id);
   // A replay of the newest writes would otherwise read each of these small objects twice.
-  const held =
+  const cachedObject =
     isRecentId(id) && size <= FIRST_BYTES.recent
       ? holdObject(store, name, size, signal)
       : findHeldObject(store, name);
-  if (held !== undefined) return held;
-  const most = Math.min(size, SEGMENT_BYTES.most);
+  if (cachedObject !== undefined) return cachedObject;
+  const maxBytes = Math.min(size, SEGMENT_BYTES.most);
   const read = (offset: number, end: number): Promise<Buffer> =>
-    store.storage.get(name, { offset, length: Math.min(end, most) - offset }, { signal });
+    store.storage.get(name, { offset, length: Math.min(end, maxBytes) - offset }, { signal });
   const first = await read(0, FIRST_BYTES[isJoinedId(id) ? 'joined' : isRecentId(id) ? 'recent' : 'single']);
   const end = isJoinedId(id) ? findHeadersEnd(first, name) : findHeaderEnd(first, name);
-  if (end <= first.length || first.length === most) return first;
+  if (end <= first.length || first.length === maxBytes) return first;
   return withMemoryBudget(store.storage.url, end, async () =>
     Buffer.concat([first, await read(first.length, end)]),
   );

@@ -120,16 +120,16 @@ async function readChunkAtKnownOffset(
 ): Promise<Uint8Array> {
   const { object, offset, size: length } = head.rows;
   const name = changeLogObjectName(id, object);
-  const held = isJoinedId(object)
+  const cachedObject = isJoinedId(object)
     ? undefined
     : await holdObject(store, name, offset + length + TRAILER_BYTES, signal);
   // The chunk is copied, because its buffer may be transferred to another thread.
   const chunk =
-    held === undefined
+    cachedObject === undefined
       ? await withMemoryBudget(store.storage.url, length, () =>
           store.storage.get(name, { offset, length }, { signal }),
         )
-      : new Uint8Array(held.subarray(offset, offset + length));
+      : new Uint8Array(cachedObject.subarray(offset, offset + length));
   requireChunkMatchesHeader(head, chunk, name);
   return chunk;
 }
@@ -181,8 +181,13 @@ export function openSegments(cluster: Cluster, id: string, bytes: Uint8Array): r
   if (!isJoinedId(id)) return [openSegment(cluster, id, bytes)];
   const name = changeLogObjectName(cluster.id, id);
   verifyChecksumTrailer(bytes, name);
-  return verifyAndListJoinedSegments(cluster, id, bytes).segments.map(({ offset, size, ...sealed }) => {
-    const chunk = bytes.subarray(offset, offset + size);
-    return { ...requireChunkMatchesHeader(openSegmentHeader(cluster, sealed), chunk, name), chunk };
-  });
+  return verifyAndListJoinedSegments(cluster, id, bytes).segments.map(
+    ({ offset, size, ...encryptedHeader }) => {
+      const chunk = bytes.subarray(offset, offset + size);
+      return {
+        ...requireChunkMatchesHeader(openSegmentHeader(cluster, encryptedHeader), chunk, name),
+        chunk,
+      };
+    },
+  );
 }

@@ -79,7 +79,7 @@ export async function putSegment(
   );
   const lastRow = findFirstRow(rows, description.to);
   const revisions = listRowChecksums(rows);
-  const several = revisions.filter((each) => each.length > 2);
+  const multiRowRevisions = revisions.filter((each) => each.length > 2);
   const fields: z.infer<typeof headerSchema> = {
     format: 1,
     // A copy passes a whole header. Parsing keeps only the description.
@@ -89,7 +89,7 @@ export async function putSegment(
     rowCrcs: encodeRowCrcs(description, revisions),
     crc: crc32c(rows.bytes),
     rowBytes: rows.bytes.length,
-    several: several.length === 0 ? undefined : several,
+    several: multiRowRevisions.length === 0 ? undefined : multiRowRevisions,
     chunk: hash('sha256', chunk, 'hex'),
   };
   const head = encryptMetadata(

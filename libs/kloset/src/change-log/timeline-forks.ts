@@ -53,13 +53,13 @@ class PieceList {
 
   /** Returns the pieces that reach a revision. On an idle cluster many pieces end at that revision, and only the last of them is returned. */
   findReaching(revision: number): HistoryPiece[] {
-    const found: HistoryPiece[] = [];
+    const matchingPieces: HistoryPiece[] = [];
     for (let index = this.pieces.length - 1; (this.#highest[index] ?? -1) >= revision; index--) {
       const piece = this.pieces[index]!;
-      if (lastRevisionOf(piece) >= revision) found.push(piece);
+      if (lastRevisionOf(piece) >= revision) matchingPieces.push(piece);
       if (this.#highest[index] === revision && listCheckpoints(piece).has(revision)) break;
     }
-    return found;
+    return matchingPieces;
   }
 
   /** Removes the pieces that match, and returns them. */
@@ -84,32 +84,34 @@ export async function separateForks(
   signal: AbortSignal | undefined,
 ): Promise<Branch[]> {
   const observations = segments.filter(isObservation);
-  const continued = new Set(
+  const continuedEnds = new Set(
     observations.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
   );
-  const overtaken = findOvertakenSnapshots(snapshots);
+  const overtakenSnapshots = findOvertakenSnapshots(snapshots);
   const findConflicts = async (list: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
     const linked = isSegment(piece) ? piece.after : (piece.etcd.linkedRevision ?? piece.compactRevision);
     const earlier = list.findReaching(isSegment(piece) ? linked : Math.max(linked, piece.compactRevision));
     const uncompared = isSegment(piece)
       ? []
-      : [...overtaken].filter((each) => each.revision <= piece.revision && list.pieces.includes(each));
+      : [...overtakenSnapshots].filter(
+          (each) => each.revision <= piece.revision && list.pieces.includes(each),
+        );
     const conflicts = [...earlier, ...uncompared].filter((each) => contradicts(each, piece));
     if (conflicts.length > 0) return conflicts;
     // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
     if (isSegment(piece))
       return piece.connectedAt === undefined ? findDifferingSnapshots(cluster, earlier, piece, signal) : [];
     // If a later segment continues a segment, only the later one is compared. Version 0.2 compared snapshots without recording it.
-    const unseen = earlier.filter(
+    const uncomparedPieces = earlier.filter(
       (each) =>
         lastRevisionOf(each) > linked &&
         (isSegment(each)
-          ? !continued.has(`${each.to} ${each.lastCrc}`)
+          ? !continuedEnds.has(`${each.to} ${each.lastCrc}`)
           : piece.etcd.linkedRevision !== undefined),
     );
-    for (const each of uncompared) if (each.revision < piece.revision) overtaken.delete(each);
+    for (const each of uncompared) if (each.revision < piece.revision) overtakenSnapshots.delete(each);
     const comparable = uncompared.filter(({ revision }) => revision >= piece.compactRevision);
-    return findDifferingPieces(cluster, piece, [...unseen, ...comparable], signal);
+    return findDifferingPieces(cluster, piece, [...uncomparedPieces, ...comparable], signal);
   };
 
   // The pieces are ordered by a lower bound of their time, so the last one of a list need not be the one that reaches furthest.
@@ -131,18 +133,18 @@ export async function separateForks(
     else if (!isSegment(piece)) lists.push(new PieceList().add(piece));
     else {
       // Two followers store the same revisions, and the search for conflicts stops at the first of them.
-      const undone = current.extract(
+      const undonePieces = current.extract(
         (each) =>
           conflicts.includes(each) ||
           isBeyondFork(each, piece) ||
           (lastRevisionOf(each) === piece.after && contradicts(each, piece)),
       );
-      if (undone.every(isSegment)) current.undone.push(...undone);
+      if (undonePieces.every(isSegment)) current.undone.push(...undonePieces);
       else
         lists.splice(
           -1,
           0,
-          undone.reduce((list, each) => list.add(each), new PieceList()),
+          undonePieces.reduce((list, each) => list.add(each), new PieceList()),
         );
       current.add(piece);
     }

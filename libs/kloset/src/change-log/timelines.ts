@@ -84,9 +84,9 @@ async function groupIntoTimelines(
   const unnumbered = segments.filter(({ timeline }) => timeline === undefined);
   const drafts = await deriveTimelines(cluster, snapshots, unnumbered, signal);
   const find = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
-    const own = drafts.filter((draft) => draft.etcdCluster === etcdCluster);
-    const derived = timeline === 1 ? own.findLast(({ number }) => number === undefined) : undefined;
-    return own.findLast(({ number }) => number === timeline) ?? derived;
+    const clusterDrafts = drafts.filter((draft) => draft.etcdCluster === etcdCluster);
+    const derived = timeline === 1 ? clusterDrafts.findLast(({ number }) => number === undefined) : undefined;
+    return clusterDrafts.findLast(({ number }) => number === timeline) ?? derived;
   };
   for (const segment of segments) if (segment.timeline !== undefined) find(segment)?.segments.push(segment);
   const branches: (Branch & Pick<TimelineDraft, 'number'>)[] = [];
@@ -116,10 +116,10 @@ export async function readSegmentsAfter(
   const { clusterId, timeline } = base.etcd;
   if (clusterId === undefined) return [];
   const all = await readSegmentOutlines(cluster, new Date(base.time), signal);
-  const own = all.filter(({ etcdCluster }) => etcdCluster === clusterId);
-  if (own.length === 0) return own;
-  if (timeline !== undefined && own.every((segment) => segment.timeline !== undefined)) {
-    const segments = own.filter((segment) => segment.timeline === timeline);
+  const clusterTimelines = all.filter(({ etcdCluster }) => etcdCluster === clusterId);
+  if (clusterTimelines.length === 0) return clusterTimelines;
+  if (timeline !== undefined && clusterTimelines.every((segment) => segment.timeline !== undefined)) {
+    const segments = clusterTimelines.filter((segment) => segment.timeline === timeline);
     const [branch] = await separateForks(cluster, { snapshots: [base], segments }, signal);
     if (branch?.segments.length === segments.length) return segments;
   }

@@ -71,17 +71,28 @@ async function writeIndexes(
 ): Promise<void> {
   const objects = await listSegmentObjects(cluster, { sinceMs, signal });
   let snapshots: readonly string[] | undefined;
-  for (const [fromMs, own] of Map.groupBy(
+  for (const [fromMs, periodObjects] of Map.groupBy(
     objects,
     ({ id }) => findEndedPeriod(+timeOfId(id), nowMs)?.fromMs,
   )) {
-    if (fromMs === undefined || own.length < (own.some(({ id }) => isJoinedId(id)) ? 2 : MIN_HEADERS))
+    if (
+      fromMs === undefined ||
+      periodObjects.length < (periodObjects.some(({ id }) => isJoinedId(id)) ? 2 : MIN_HEADERS)
+    )
       continue;
     const period = findEndedPeriod(fromMs, nowMs)!;
     snapshots ??= await listIds(cluster.store, snapshotName(cluster.id, ''), signal);
-    const taken = snapshots.filter((id) => fromMs <= +timeOfId(id) && +timeOfId(id) < period.untilMs);
+    const periodSnapshots = snapshots.filter(
+      (id) => fromMs <= +timeOfId(id) && +timeOfId(id) < period.untilMs,
+    );
     const inPeriod = indexes.filter(({ id }) => containsPeriod(period, periodOfIndex(id)));
-    await writeIndexIfStale(cluster, { period, objects: own, snapshotIds: taken }, inPeriod, source, signal);
+    await writeIndexIfStale(
+      cluster,
+      { period, objects: periodObjects, snapshotIds: periodSnapshots },
+      inPeriod,
+      source,
+      signal,
+    );
   }
 }
 
@@ -103,17 +114,19 @@ async function writeIndexIfStale(
   const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(
     ({ epoch }) => epoch >= cluster.ring.epoch,
   );
-  const found = await collectEntries(cluster, content, indexes, signal);
-  if (found.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
+  const collectedEntries = await collectEntries(cluster, content, indexes, signal);
+  if (collectedEntries.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
   const [index] = indexes;
   const isUpToDate =
     indexes.length === 1 &&
     selectCurrentIndexes(listed).every(({ id }) => containsPeriod(periodOfIndex(id), period)) &&
-    found.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
-    found.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
+    collectedEntries.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
+    collectedEntries.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;
   const { entries, snapshots } =
-    source === 'objects' && indexes.length > 0 ? await collectEntries(cluster, content, [], signal) : found;
+    source === 'objects' && indexes.length > 0
+      ? await collectEntries(cluster, content, [], signal)
+      : collectedEntries;
   await putHeaderIndex(cluster, period, entries, snapshots, signal);
 }
 
@@ -126,9 +139,11 @@ async function collectEntries(
   const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(
     ({ object, epoch, headers }) => toIndexEntry(object, epoch, headers),
   );
-  const known = new Map(indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])));
+  const indexedSnapshots = new Map(
+    indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])),
+  );
   const readSummary = async (id: string): Promise<IndexedSummary[]> => {
-    if (known.has(id)) return [known.get(id)!];
+    if (indexedSnapshots.has(id)) return [indexedSnapshots.get(id)!];
     const record = await ignoreObjectError(readPlainRecord(cluster, id), signal);
     return record === undefined
       ? []

@@ -53,22 +53,23 @@ export async function checkChangeLog(
   const all = sortUniqueById([...existing, ...deleted]);
   // Damage notes do not name change-log objects, so a repair reads them all. The random part of an id spreads segments
   // evenly, as a digest does.
-  const due = all.filter(
+  const dueObjects = all.filter(
     (each) => options.reads === 'noted' || deleted.has(each) || check.isDue(suffixOfId(each.id)),
   );
-  const isDue = new Set(due);
+  const isDue = new Set(dueObjects);
   for (const each of all) if (!isDue.has(each)) report.passed(each.size);
   const segments: CheckedSegment[] = [];
-  const listedAs = new Map(due.map((each) => [each.id, each]));
+  const listedAs = new Map(dueObjects.map((each) => [each.id, each]));
   let ignored = 0;
-  const indexes = due.filter((each) => isIndexId(each.id));
-  const withSegments = due.filter((each) => !isIndexId(each.id));
+  const indexes = dueObjects.filter((each) => isIndexId(each.id));
+  const withSegments = dueObjects.filter((each) => !isIndexId(each.id));
   const digests = new Map<string, string>();
   const checkSegmentsOfObject = (each: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     tryDecrypt(check, () => {
       const opened = openSegments(cluster, each, bytes);
-      if (options.readData === true) for (const found of opened) requireDecodableSegmentRows(cluster, found);
+      if (options.readData === true)
+        for (const openedSegment of opened) requireDecodableSegmentRows(cluster, openedSegment);
       const valid = decodeValidHeaders(cluster, listedAs.get(each)!, bytes);
       if (indexes.length > 0 && valid.length === opened.length) {
         const entry = toIndexEntry(listedAs.get(each)!, decodeHeader(magicOfId(each), bytes, each), valid);
@@ -95,7 +96,7 @@ export async function checkChangeLog(
     (each) => !deleted.has(each) && check.findings.has(changeLogObjectName(id, each.id)),
   );
   const inDamagedObjects = await readSegmentsOfDamagedObjects(cluster, damaged, options.signal);
-  if (due.length === all.length)
+  if (dueObjects.length === all.length)
     await reportHolesAndGaps(check, [...segments, ...inDamagedObjects], snapshots, existing);
   return inDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
 }
@@ -111,13 +112,13 @@ async function readSegmentsOfDamagedObjects(
   objects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<(CheckedSegment & { readonly isCorrupt: boolean })[]> {
-  const found: (CheckedSegment & { readonly isCorrupt: boolean })[] = [];
+  const checkedSegments: (CheckedSegment & { readonly isCorrupt: boolean })[] = [];
   for (const object of objects) {
     const headers = (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [];
     for await (const { head, chunk } of readRowsOfSegments(cluster, headers, signal))
-      found.push({ ...toCheckedSegment(head), isCorrupt: chunk === undefined });
+      checkedSegments.push({ ...toCheckedSegment(head), isCorrupt: chunk === undefined });
   }
-  return found;
+  return checkedSegments;
 }
 
 async function reportHolesAndGaps(
@@ -167,18 +168,18 @@ function requireDecodableSegmentRows(
 
 function findGaps(segments: readonly CheckedSegment[], snapshots: readonly SnapshotExtent[]): RevisionSpan[] {
   const gaps: RevisionSpan[] = [];
-  for (const [key, own] of Map.groupBy(segments, (each) =>
+  for (const [key, timelineSegments] of Map.groupBy(segments, (each) =>
     clusterTimelineKey(each.etcdCluster, each.timeline),
   )) {
-    const last = own.reduce((most, { to }) => Math.max(most, to), 0);
-    let reached = own.reduce((least, { after }) => Math.min(least, after), Infinity);
+    const last = timelineSegments.reduce((most, { to }) => Math.max(most, to), 0);
+    let reached = timelineSegments.reduce((least, { after }) => Math.min(least, after), Infinity);
     const bySnapshots = snapshots
       .filter(({ etcd }) => clusterTimelineKey(etcd.clusterId, etcd.timeline) === key)
       .map(({ encoding, compactRevision, revision: to }) => ({
         after: encoding === 'rows' ? compactRevision : to,
         to,
       }));
-    for (const { after, to } of [...own, ...bySnapshots].sort((a, b) => a.after - b.after)) {
+    for (const { after, to } of [...timelineSegments, ...bySnapshots].sort((a, b) => a.after - b.after)) {
       if (reached >= last) break;
       if (after > reached) gaps.push({ after: reached, to: Math.min(after, last) });
       reached = Math.max(reached, to);

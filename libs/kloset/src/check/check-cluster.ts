@@ -69,7 +69,7 @@ export async function checkCluster(
   cluster: Cluster | undefined,
   options: CheckOptions,
   report: Report,
-  { removed, listings, followed }: Pick<Survey, 'removed' | 'listings' | 'followed'>,
+  { removed, listings, changeLogs }: Pick<Survey, 'removed' | 'listings' | 'changeLogs'>,
 ): Promise<void> {
   const listing = withDeletedObjects(
     listings?.get(id) ??
@@ -107,21 +107,26 @@ export async function checkCluster(
   };
   const before = { done: { ...report.done }, left: { ...report.left }, snapshots: report.snapshots.length };
   await checkMetadataObjects(check, knownDamage);
-  const held = cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
-  const corruptSegments = await checkChangeLog(check, followed && (followed.get(id) ?? []), held);
+  const snapshotExtents =
+    cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
+  const corruptSegments = await checkChangeLog(
+    check,
+    changeLogs && (changeLogs.get(id) ?? []),
+    snapshotExtents,
+  );
 
-  const found = await dropProblemsOfPrunedSnapshots(check, collectProblems(check));
-  const known = new Set(found.filter((problem) => isKnownLoss(check, problem)));
-  const problems = found.filter((problem) => !known.has(problem));
+  const allProblems = await dropProblemsOfPrunedSnapshots(check, collectProblems(check));
+  const knownLosses = new Set(allProblems.filter((problem) => isKnownLoss(check, problem)));
+  const problems = allProblems.filter((problem) => !knownLosses.has(problem));
   const incomplete = [...knownDamage.incomplete.keys()].filter((snapshot) =>
     listing.snapshots.includes(snapshot),
   );
   report.problems.push(...problems);
-  report.known.push(...known);
+  report.known.push(...knownLosses);
   report.incomplete.push(...incomplete.map((snapshot) => ({ cluster: id, snapshot })));
   countOrphans(check);
   if (cluster === undefined) return;
-  await writeDamageNotes(check, cluster, found, knownDamage.damaged, corruptSegments);
+  await writeDamageNotes(check, cluster, allProblems, knownDamage.damaged, corruptSegments);
   if (!isReported) return;
   const checked: CheckedCluster = {
     problems,
@@ -171,8 +176,8 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
   const { id, listing, cluster, options } = check;
   const notes = new Map(listing.notes.map((each) => [each, noteName(id, each)]));
   await checkSmallObjects(check, 'KLN', notes, (each, bytes) => {
-    const found = cluster && tryDecrypt(check, () => decryptNote(cluster, each, bytes));
-    for (const digest of found?.objects ?? []) knownDamage.damaged.add(digest);
+    const decryptedNote = cluster && tryDecrypt(check, () => decryptNote(cluster, each, bytes));
+    for (const digest of decryptedNote?.objects ?? []) knownDamage.damaged.add(digest);
   });
   const configs = new Map(listing.configs.map((each) => [each, clusterConfigObjectName(id, Number(each))]));
   await checkSmallObjects(check, 'KLG', configs, (each, bytes) => {
@@ -227,7 +232,7 @@ async function checkWithoutKey(check: ClusterCheck): Promise<readonly SnapshotEx
 /** @returns the revision range that each snapshot covers */
 async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<readonly SnapshotExtent[]> {
   const claims = createChunkClaimIndex();
-  const held: SnapshotExtent[] = [];
+  const snapshotExtents: SnapshotExtent[] = [];
   await checkRecords(
     check,
     (snapshot, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshot, record),
@@ -236,7 +241,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
       checkSnapshotMap(check, snapshot, record, content, claims);
       if (content === undefined) return;
       const { id, etcd, encoding, compactRevision, revision } = content.summary;
-      held.push({
+      snapshotExtents.push({
         id,
         revision,
         compactRevision,
@@ -262,7 +267,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
   if (!readData) {
     for (const chunk of places.keys()) reportTableDisagreement(check, places, chunk);
     await checkDigests(check, 'chunk', () => undefined);
-    return held;
+    return snapshotExtents;
   }
   const temporaryFolder = check.options.temporaryFolder ?? tmpdir();
   const data = createChunkVerifier(check, cluster, claims, places, temporaryFolder);
@@ -273,7 +278,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
   } finally {
     data.keys.close();
   }
-  return held;
+  return snapshotExtents;
 }
 
 function reportRetiredKey(
@@ -353,15 +358,15 @@ export async function writeDamageNotes(
     .filter((digest) => !alreadyNoted.has(digest));
   try {
     for (let start = 0; start < objects.length; start += MAX_NOTED_OBJECTS) {
-      const some = objects.slice(start, start + MAX_NOTED_OBJECTS);
-      await putDamageNote(cluster, { type: 'damaged', objects: some }, options.now?.() ?? new Date());
-      report.noted.push(...some.filter((digest) => !corruptSegments.includes(digest)));
+      const batch = objects.slice(start, start + MAX_NOTED_OBJECTS);
+      await putDamageNote(cluster, { type: 'damaged', objects: batch }, options.now?.() ?? new Date());
+      report.noted.push(...batch.filter((digest) => !corruptSegments.includes(digest)));
     }
   } catch (error) {
     if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;
-    const why = isKlosetError(error) ? error.message : '';
+    const reason = isKlosetError(error) ? error.message : '';
     report.warnings.push(
-      `the damage could not be recorded in the store, so the next backup will not store that data again: ${why}`,
+      `the damage could not be recorded in the store, so the next backup will not store that data again: ${reason}`,
     );
   }
 }

@@ -92,12 +92,12 @@ async function reportDamageAndFindOlderVersion(
   damage: Finding,
   need: NeededObject | undefined,
 ): Promise<DigestedObject | undefined> {
-  const found = damage.problem === 'missing' ? missingFinding(name) : damage;
+  const finding = damage.problem === 'missing' ? missingFinding(name) : damage;
   if (need === undefined) {
-    addFinding(check, name, found);
+    addFinding(check, name, finding);
     return undefined;
   }
-  const older = await tryOlderVersions(check, name, found, need.size, (bytes): DigestedObject => {
+  const older = await tryOlderVersions(check, name, finding, need.size, (bytes): DigestedObject => {
     requireDigest(bytes, need.digest, name);
     const head = Uint8Array.from(bytes.subarray(0, HEADER_BYTES));
     return { name, size: bytes.length, digest: need.digest, head, bytes };
@@ -124,21 +124,24 @@ function missingFinding(name: string): Finding {
   return { problem: 'missing', message: `${name} is missing from the store.` };
 }
 
-/** @param wanted the size according to a record, if any record needs the object */
+/** @param expectedSize the size according to a record, if any record needs the object */
 function compareDigestAndSize(
   { name, size, digest }: DigestedObject,
-  named: string,
-  wanted = size,
+  expectedDigest: string,
+  expectedSize = size,
 ): Finding | undefined {
-  if (digest !== named) {
-    return size === wanted
+  if (digest !== expectedDigest) {
+    return size === expectedSize
       ? { problem: 'rotten', message: `${name} is damaged: its SHA-256 does not match its name.` }
-      : { problem: 'wrong-size', message: `${name} is damaged: it has ${size} bytes instead of ${wanted}.` };
+      : {
+          problem: 'wrong-size',
+          message: `${name} is damaged: it has ${size} bytes instead of ${expectedSize}.`,
+        };
   }
-  if (size === wanted) return undefined;
+  if (size === expectedSize) return undefined;
   return {
     problem: 'inconsistent',
-    message: `${name} is intact and has ${size} bytes, but a record says that it has ${wanted}.`,
+    message: `${name} is intact and has ${size} bytes, but a record says that it has ${expectedSize}.`,
   };
 }
 
@@ -157,18 +160,18 @@ async function readUnlessFrozen<T>(read: () => Promise<T>): Promise<T | typeof F
 /**
  * Checks an object in cold storage. Only its size can be verified.
  *
- * @param wanted the size according to a record, if any record needs the object
+ * @param expectedSize the size according to a record, if any record needs the object
  */
 function checkFrozenSize(
   name: string,
   size: number,
-  wanted = size,
+  expectedSize = size,
 ): { readonly frozen: number } | { readonly found: Finding } {
-  if (size === wanted) return { frozen: size };
+  if (size === expectedSize) return { frozen: size };
   return {
     found: {
       problem: 'wrong-size',
-      message: `${name} is damaged: it has ${size} bytes instead of ${wanted}. It is in cold storage and was not read.`,
+      message: `${name} is damaged: it has ${size} bytes instead of ${expectedSize}. It is in cold storage and was not read.`,
     },
   };
 }

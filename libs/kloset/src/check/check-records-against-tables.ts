@@ -42,9 +42,9 @@ export function createChunkClaimIndex(): MapClaims {
   const contradictions: { chunk: string; snapshot: string }[] = [];
 
   const recordChunkKind = (chunk: string, kind: ChunkKind, snapshot: string): void => {
-    const known = kinds.get(chunk) ?? kind;
-    kinds.set(chunk, known);
-    if (known !== kind) contradictions.push({ chunk, snapshot });
+    const knownKind = kinds.get(chunk) ?? kind;
+    kinds.set(chunk, knownKind);
+    if (knownKind !== kind) contradictions.push({ chunk, snapshot });
   };
   return {
     contradictions,
@@ -98,8 +98,8 @@ export function createTableChecker(
   const places = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
 
   const checkTable = async ({ name, digest, size, bytes }: DigestedObject): Promise<void> => {
-    const whole = bytes ?? (await getObject(cluster.store, name, Math.min(size, MAX_TABLE_BYTES)));
-    const sections = tryDecrypt(check, () => decryptTable(cluster, digest, whole));
+    const tableBytes = bytes ?? (await getObject(cluster.store, name, Math.min(size, MAX_TABLE_BYTES)));
+    const sections = tryDecrypt(check, () => decryptTable(cluster, digest, tableBytes));
     if (sections === undefined) return;
     const fingerprints = sections.map((section) => fingerprintSection(section, name));
     for (const claim of claims.ofTable(digest)) {
@@ -109,9 +109,9 @@ export function createTableChecker(
         continue;
       }
       const fingerprint = fingerprints[claim.section]!;
-      const known = places.get(claim.digest) ?? [];
-      if (known.some((place) => place.fingerprint === fingerprint)) continue;
-      places.set(claim.digest, [...known, { table: digest, section: claim.section, fingerprint }]);
+      const knownPlaces = places.get(claim.digest) ?? [];
+      if (knownPlaces.some((place) => place.fingerprint === fingerprint)) continue;
+      places.set(claim.digest, [...knownPlaces, { table: digest, section: claim.section, fingerprint }]);
     }
   };
   return { places, checkTable };

@@ -49,12 +49,12 @@ export async function checkRecords<Content>(
     const bytes = await read(snapshot, SMALL_BYTES);
     return isFinding(bytes) && bytes.found.problem === 'rotten' ? undefined : bytes;
   };
-  for await (const { item: snapshot, result: ahead } of mapInOrder(
+  for await (const { item: snapshot, result: prefetchedRecord } of mapInOrder(
     listing.snapshots,
     READ_CONCURRENCY,
     readAhead,
   )) {
-    const bytes = ahead ?? (await read(snapshot, MAX_RECORD_BYTES));
+    const bytes = prefetchedRecord ?? (await read(snapshot, MAX_RECORD_BYTES));
     const name = snapshotName(id, snapshot);
     // A record that is missing now was pruned after the listing.
     if (isFinding(bytes) && bytes.found.problem === 'missing' && !check.removed.has(name)) continue;
@@ -98,15 +98,15 @@ export async function checkRecords<Content>(
  * Prefers a checksum error to a header error, because a flipped header bit can look like another kind or a
  * newer format.
  */
-async function preferChecksumFinding(found: Finding, bytes: Buffer, name: string): Promise<Finding> {
+async function preferChecksumFinding(finding: Finding, bytes: Buffer, name: string): Promise<Finding> {
   const trailer = await catchFinding(() => verifyChecksumTrailer(bytes, name));
-  if (found.problem !== 'newer-format') return isFinding(trailer) ? trailer.found : found;
+  if (finding.problem !== 'newer-format') return isFinding(trailer) ? trailer.found : finding;
   const doubt = isFinding(trailer)
     ? ' (or it is damaged: its checksum is not valid in the current format)'
     : '';
   return {
     problem: 'newer-format',
-    message: `${found.message}${doubt}; this version cannot check it or the objects that it needs.`,
+    message: `${finding.message}${doubt}; this version cannot check it or the objects that it needs.`,
   };
 }
 

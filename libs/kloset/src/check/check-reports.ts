@@ -100,8 +100,8 @@ export async function readLastCheckReport(
   reports: readonly string[],
 ): Promise<CheckReport | undefined> {
   for (const id of [...reports].sort().reverse().slice(0, MAX_REPORTS_SEARCHED)) {
-    const found = await readCheckReport(cluster, id);
-    if (found !== undefined) return found;
+    const storedReport = await readCheckReport(cluster, id);
+    if (storedReport !== undefined) return storedReport;
   }
   return undefined;
 }

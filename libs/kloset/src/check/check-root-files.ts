@@ -206,13 +206,13 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
  * is restored on request.
  *
  * @param store the store id from `kloset.json` or a key, if known. Copies from other stores are ignored
- * @param found the problems that were found without the copies
+ * @param foundProblems the problems that were found without the copies
  */
 export async function reviseProblemsWithRootCopies(
   checked: CheckContext,
   { keyFiles, announcements }: Pick<Survey, 'keyFiles' | 'announcements'>,
   store: string | undefined,
-  found: readonly CheckProblem[],
+  foundProblems: readonly CheckProblem[],
 ): Promise<CheckProblem[]> {
   const all = checked.report.copies;
   const ids = new Set(all.map(({ storeFile }) => storeFile.store));
@@ -220,16 +220,18 @@ export async function reviseProblemsWithRootCopies(
   const copies = all.filter(({ storeFile }) => storeFile.store === expectedId);
   warnAboutRemovedKeyFiles(keyFiles, checked.report.warnings);
   const damaged = new Set(
-    found.filter((each) => isLost(each) && each.problem !== 'newer-format').map(({ object }) => object),
+    foundProblems
+      .filter((each) => isLost(each) && each.problem !== 'newer-format')
+      .map(({ object }) => object),
   );
   const intactNames = new Set([...keyFiles, ...announcements].filter((name) => !damaged.has(name)));
   const lost = new Map<string, Uint8Array>(findLostRootFiles(copies, intactNames));
   const [copy] = copies;
   if (damaged.has(STORE_FILE) && copy !== undefined) lost.set(STORE_FILE, encodeStoreFile(copy.storeFile));
-  if (lost.size === 0) return [...found];
-  const problems = found.filter(({ object }) => !lost.has(object) && object !== KEYS_PREFIX);
+  if (lost.size === 0) return [...foundProblems];
+  const problems = foundProblems.filter(({ object }) => !lost.has(object) && object !== KEYS_PREFIX);
   for (const [object, bytes] of lost) {
-    const before = found.find((problem) => problem.object === object);
+    const before = foundProblems.find((problem) => problem.object === object);
     const exists = before !== undefined && before.problem !== 'missing';
     const done =
       checked.options.putBack === true && !exists

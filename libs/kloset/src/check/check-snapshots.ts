@@ -62,7 +62,7 @@ export async function checkSnapshots(
       const { summary, map: written } = await readSnapshot(cluster, snapshot);
       const map = effectiveMap(check, snapshot, written);
       const loadTable = createTableLoader(cluster, map.tables);
-      const found =
+      const discrepancies =
         summary.encoding === 'rows'
           ? await verifyHashes(summary, map, data, loadTable, temporaryFolder)
           : await verifyOpaqueSnapshot(summary, map, openBlocks, loadTable);
@@ -72,9 +72,9 @@ export async function checkSnapshots(
         if (verified.has(key)) continue;
         const faultsOfFile = await verifyAttachment(attachment, openBlocks);
         if (faultsOfFile.length === 0) verified.add(key);
-        found.push(...faultsOfFile);
+        discrepancies.push(...faultsOfFile);
       }
-      return found;
+      return discrepancies;
     });
     // A record that is missing now was pruned in the meantime.
     if (isFinding(faults)) {
@@ -104,12 +104,12 @@ async function verifyOpaqueSnapshot(
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
       const blocks = chunks.ready(chunk) ?? (await chunks.load(chunk));
-      const found = blocks[block.index[i]!];
-      if (found === undefined || found.number * BLOCK_SIZE !== size) {
+      const storedBlock = blocks[block.index[i]!];
+      if (storedBlock === undefined || storedBlock.number * BLOCK_SIZE !== size) {
         return [`its file has a gap or a duplicate block at byte ${size}`];
       }
-      digest.update(found.bytes);
-      size += found.bytes.length;
+      digest.update(storedBlock.bytes);
+      size += storedBlock.bytes.length;
       chunks.taken(chunk);
     }
   }
@@ -124,16 +124,16 @@ async function verifyAttachment(
   openBlocks: OpenBlocks,
 ): Promise<string[]> {
   const digest = createHash('sha256');
-  let found = 0;
+  let bytesRead = 0;
   let next = 0;
   for (const chunk of chunks) {
     for (const { number, bytes } of await openBlocks(chunk)) {
       if (number !== next++) return [`the blocks of its attachment ${JSON.stringify(name)} are out of order`];
       digest.update(bytes);
-      found += bytes.length;
+      bytesRead += bytes.length;
     }
   }
-  if (found === size && digest.digest('hex') === sha256) return [];
+  if (bytesRead === size && digest.digest('hex') === sha256) return [];
   return [`its attachment ${JSON.stringify(name)} is not the file that was attached`];
 }
 
@@ -184,8 +184,8 @@ async function gatherRows(
   log: RowLog,
 ): Promise<number> {
   const hashes = createChunkCache(rowChunks, (digest) => {
-    const found = keys.get(digest);
-    if (found !== undefined) return found;
+    const chunkKeys = keys.get(digest);
+    if (chunkKeys !== undefined) return chunkKeys;
     throw new KlosetStoreError('object.malformed', `no table describes the rows of the chunk ${digest}`, {
       context: { chunk: digest },
     });
@@ -216,16 +216,16 @@ function findBucketMismatches(
   others: readonly BucketTotals[],
   key: { rows: number; bytes: number },
 ): string[] {
-  const counted = new Map(
+  const countsByBucket = new Map(
     others.map(({ name, rows, bytes, sequence }) => [toLatin1(name), `${rows} ${bytes} ${sequence}`]),
   );
   const sequence = buckets.find(({ name }) => name === KEY_BUCKET)?.sequence ?? '0';
-  counted.set(KEY_BUCKET, `${key.rows} ${key.bytes} ${sequence}`);
+  countsByBucket.set(KEY_BUCKET, `${key.rows} ${key.bytes} ${sequence}`);
   const recorded = new Map(
     buckets.map(({ name, rows, bytes, sequence: s }) => [name, `${rows} ${bytes} ${s}`]),
   );
-  return [...new Set([...counted.keys(), ...recorded.keys()])]
-    .filter((name) => counted.get(name) !== recorded.get(name))
+  return [...new Set([...countsByBucket.keys(), ...recorded.keys()])]
+    .filter((name) => countsByBucket.get(name) !== recorded.get(name))
     .map((name) => `its bucket ${JSON.stringify(name)} does not have the rows and bytes that were recorded`);
 }
 
@@ -253,14 +253,14 @@ function findHashKvMismatches(summary: SnapshotSummary, rows: RowSequence): stri
   const faults: string[] = [];
   for (const [revision, answers] of Map.groupBy(summary.hashKV, (answer) => answer.revision)) {
     const compactRevisions = [...new Set(answers.map(({ compactRevision }) => compactRevision))];
-    const ours = hashKV(rows, revision, compactRevisions);
+    const computedHashes = hashKV(rows, revision, compactRevisions);
     for (const { member, memberId, hash, equal, compactRevision } of answers) {
-      const our = ours[compactRevisions.indexOf(compactRevision)]!;
-      if ((hash === our) === equal) continue;
+      const computedHash = computedHashes[compactRevisions.indexOf(compactRevision)]!;
+      if ((hash === computedHash) === equal) continue;
       const name = member === '' ? memberId : member;
       faults.push(
         equal
-          ? `its rows give the HashKV ${our}, member ${name} answered ${hash}`
+          ? `its rows give the HashKV ${computedHash}, member ${name} answered ${hash}`
           : `its rows match the HashKV of member ${name}, but the record says that they differ`,
       );
     }
@@ -287,16 +287,16 @@ function createChunkCache<T>(
   load: (digest: string) => Promise<T> | T,
 ): ChunkCache<T> {
   const left = Uint32Array.from(chunks, countLiveRows);
-  const held = new Map<number, T>();
+  const loadedChunks = new Map<number, T>();
   return {
-    ready: (chunk) => held.get(chunk),
+    ready: (chunk) => loadedChunks.get(chunk),
     async load(chunk) {
       const loaded = await load(chunks[chunk]!.digest);
-      held.set(chunk, loaded);
+      loadedChunks.set(chunk, loaded);
       return loaded;
     },
     taken(chunk) {
-      if (--left[chunk]! === 0) held.delete(chunk);
+      if (--left[chunk]! === 0) loadedChunks.delete(chunk);
     },
   };
 }

@@ -33,12 +33,13 @@ export async function checkStore(
 ): Promise<CheckResult> {
   const { ring, readData = false, cluster, signal, progress } = options;
   if (readData && ring?.role !== 'owner') throw needsOwnerError(ring?.role);
-  const only = cluster === undefined ? undefined : await resolveClusterFolder(storage, cluster, ring);
+  const selectedFolder =
+    cluster === undefined ? undefined : await resolveClusterFolder(storage, cluster, ring);
   // A full check takes hours, so it lists each cluster again when it gets there instead of keeping these
   // listings.
   const survey = await listStoreContents(
     storage,
-    only,
+    selectedFolder,
     options.reads !== undefined && options.reads !== 'all',
     signal,
   );
@@ -78,10 +79,10 @@ export async function checkStore(
     roots.problems([...report.snapshots].sort()),
   );
   const rules = await findHarmfulRules(storage, signal);
-  const endangered = (rules ?? []).filter(({ isFatal }) => isFatal);
+  const fatalRules = (rules ?? []).filter(({ isFatal }) => isFatal);
   report.warnings.push(...(rules ?? []).filter(({ isFatal }) => !isFatal).map(({ message }) => message));
   const problems = [
-    ...endangered.map(({ rule, message }): CheckProblem => {
+    ...fatalRules.map(({ rule, message }): CheckProblem => {
       const object = `the lifecycle rule ${JSON.stringify(rule)}`;
       return { object, kind: 'store', cluster: undefined, problem: 'endangered', message, neededBy: [] };
     }),
@@ -147,8 +148,9 @@ function warnAboutUnknownNames({ unknown }: Survey, warnings: string[]): void {
   for (const name of unknown.names) {
     warnings.push(`${name} is not a kind of object that this version knows, and was skipped`);
   }
-  const more = unknown.count - unknown.names.length;
-  if (more > 0) warnings.push(`${more} more objects have names that this version does not know`);
+  const unlistedCount = unknown.count - unknown.names.length;
+  if (unlistedCount > 0)
+    warnings.push(`${unlistedCount} more objects have names that this version does not know`);
 }
 
 function notAStoreError({ url }: Storage, { keyFiles }: Survey): KlosetStoreError {

@@ -37,8 +37,8 @@ export interface ClusterCheck {
   readonly frozen: Set<string>;
 }
 
-export function addFinding(check: ClusterCheck, object: string, found: Finding): void {
-  if (!check.findings.has(object)) check.findings.set(object, found);
+export function addFinding(check: ClusterCheck, object: string, finding: Finding): void {
+  if (!check.findings.has(object)) check.findings.set(object, finding);
 }
 
 /**
@@ -60,7 +60,7 @@ export function tryDecrypt<T>({ cluster, report }: ClusterCheck, open: () => T):
 export function collectProblems(check: ClusterCheck): CheckProblem[] {
   const { findings, needs, id } = check;
   const damaged = new Map(
-    [...findings].map(([object, found]) => [object, { found, ...parseObjectName(object) }]),
+    [...findings].map(([object, finding]) => [object, { found: finding, ...parseObjectName(object) }]),
   );
   const byDigest = new Map(
     [...damaged.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),

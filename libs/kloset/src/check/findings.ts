@@ -1,6 +1,6 @@
 import { isStorageError, type Storage, type StorageError, type StorageErrorCode } from '@etcd-kloset/storage';
 import { KlosetStoreError, type StoreErrorCode } from '../errors.ts';
-import { FOLLOWED_PREFIX } from '../format/object-names.ts';
+import { CHANGE_LOG_PREFIX } from '../format/object-names.ts';
 import {
   type CheckOptions,
   type CheckProblem,
@@ -161,13 +161,13 @@ interface RevisedFinding<T> {
  * Searches for an intact older version of a missing, damaged or unreadable object. A deleted object is
  * restored if `putBack` is set. An overwritten one is not, because a check never replaces an object.
  *
- * @param found the problem with the current object
+ * @param originalFinding the problem with the current object
  * @param verify throws a KlosetStoreError for bytes that are not the expected object
  */
 export async function tryOlderVersions<T>(
   { storage, options, report }: CheckContext,
   name: string,
-  found: Finding,
+  originalFinding: Finding,
   maxBytes: number,
   verify: Verify<T>,
 ): Promise<RevisedFinding<T>> {
@@ -181,13 +181,15 @@ export async function tryOlderVersions<T>(
     },
     { maxBytes, signal: options.signal },
   );
-  if (intact === undefined) return { found, result: undefined };
+  if (intact === undefined) return { found: originalFinding, result: undefined };
   if (!('result' in intact)) {
-    const message = [found.message, describeColdVersion(intact), intact.advice ?? ''].join(' ').trimEnd();
-    return { found: { ...found, message }, result: undefined };
+    const message = [originalFinding.message, describeColdVersion(intact), intact.advice ?? '']
+      .join(' ')
+      .trimEnd();
+    return { found: { ...originalFinding, message }, result: undefined };
   }
   const version = `version ${intact.version} of ${intact.modified.toISOString()} is intact`;
-  if (found.problem !== 'missing') {
+  if (originalFinding.problem !== 'missing') {
     return {
       result: intact.result,
       found: {
@@ -199,12 +201,14 @@ export async function tryOlderVersions<T>(
   const done =
     options.putBack === true ? await restoreDeletedObject(storage, name, bytes!, report) : undefined;
   // Restores find the change log by listing it, and a listing omits deleted objects.
-  const use = name.startsWith(FOLLOWED_PREFIX) ? 'but restores do not find it' : 'and restores use it';
+  const effectOnRestores = name.startsWith(CHANGE_LOG_PREFIX)
+    ? 'but restores do not find it'
+    : 'and restores use it';
   return {
     result: intact.result,
     found: {
       problem: 'deleted',
-      message: `${name} was deleted; its older ${version}, ${use}. ${
+      message: `${name} was deleted; its older ${version}, ${effectOnRestores}. ${
         done ?? 'To fix this, run check with --undelete, or remove the delete marker.'
       }`,
     },
@@ -233,6 +237,8 @@ export async function restoreDeletedObject(
 /**
  * Whether a finding means that the object is unusable, rather than available from an older version or a copy.
  */
-export function isLost(found: Pick<Finding, 'problem'> | undefined): boolean {
-  return found !== undefined && !['overwritten', 'deleted', 'copied', 'endangered'].includes(found.problem);
+export function isLost(finding: Pick<Finding, 'problem'> | undefined): boolean {
+  return (
+    finding !== undefined && !['overwritten', 'deleted', 'copied', 'endangered'].includes(finding.problem)
+  );
 }

@@ -32,7 +32,7 @@ export interface Survey {
   /** The listing of each cluster. Undefined if they were not requested or are too large to keep. */
   readonly listings: ReadonlyMap<string, ClusterListing> | undefined;
   /** The change-log objects of each cluster, if the listings were kept. */
-  readonly followed: ReadonlyMap<string, readonly ListedSegment[]> | undefined;
+  readonly changeLogs: ReadonlyMap<string, readonly ListedSegment[]> | undefined;
   /** The deleted objects that still have an older version, by name. */
   readonly removed: ReadonlyMap<string, ObjectInfo>;
   readonly unknown: { readonly count: number; readonly names: readonly string[] };
@@ -49,8 +49,8 @@ export async function listStoreContents(
   signal: AbortSignal | undefined,
 ): Promise<Survey> {
   const clusters = new Set<string>();
-  let held = keepListings ? new Map<string, ReturnType<typeof createListingBuilder>>() : undefined;
-  const followed: (ListedSegment & ParsedName)[] = [];
+  let listingBuilders = keepListings ? new Map<string, ReturnType<typeof createListingBuilder>>() : undefined;
+  const changeLogObjects: (ListedSegment & ParsedName)[] = [];
   let names = 0;
   const keyFiles: string[] = [];
   const unknown: string[] = [];
@@ -72,12 +72,13 @@ export async function listStoreContents(
     else if (parsed.cluster === '') announcements.push(name);
     else {
       clusters.add(parsed.cluster);
-      if (held !== undefined && ++names > MAX_KEPT_NAMES) held = undefined;
+      if (listingBuilders !== undefined && ++names > MAX_KEPT_NAMES) listingBuilders = undefined;
       if (parsed.kind === 'followed') {
-        if (held !== undefined) followed.push({ ...object, ...parsed });
+        if (listingBuilders !== undefined) changeLogObjects.push({ ...object, ...parsed });
       } else {
-        if (held !== undefined && !held.has(parsed.cluster)) held.set(parsed.cluster, createListingBuilder());
-        held?.get(parsed.cluster)!.add(object, parsed);
+        if (listingBuilders !== undefined && !listingBuilders.has(parsed.cluster))
+          listingBuilders.set(parsed.cluster, createListingBuilder());
+        listingBuilders?.get(parsed.cluster)!.add(object, parsed);
       }
     }
     requireMemoryForNames(clusters.size + keyFiles.length + announcements.length, storage.url);
@@ -97,8 +98,8 @@ export async function listStoreContents(
     keyFiles,
     announcements,
     clusters: [...clusters].sort(),
-    listings: held && new Map([...held].map(([id, { listing }]) => [id, listing()])),
-    followed: held && Map.groupBy(followed, (each) => each.cluster),
+    listings: listingBuilders && new Map([...listingBuilders].map(([id, { listing }]) => [id, listing()])),
+    changeLogs: listingBuilders && Map.groupBy(changeLogObjects, (each) => each.cluster),
     removed,
     unknown: { count, names: unknown },
   };

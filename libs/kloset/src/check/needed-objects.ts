@@ -25,8 +25,8 @@ export function createNeededObjectIndex(): NeededObjectIndex {
   const bySnapshot = new Map<string, Uint32Array>();
 
   const indexOf = (object: NeededObject): number => {
-    const known = places[object.kind].get(object.digest);
-    if (known !== undefined) return known;
+    const knownPlace = places[object.kind].get(object.digest);
+    if (knownPlace !== undefined) return knownPlace;
     places[object.kind].set(object.digest, all.length);
     return all.push(object) - 1;
   };

@@ -152,13 +152,13 @@ function createSectionReader(
   cluster: Cluster,
   needs: NeededObjectIndex,
 ): (place: ChunkPlace) => Promise<TableSection> {
-  let held: { digest: string; sections: readonly TableSection[] } | undefined;
+  let cachedTable: { digest: string; sections: readonly TableSection[] } | undefined;
   return async ({ table, section }) => {
-    if (held?.digest !== table) {
+    if (cachedTable?.digest !== table) {
       const sections = await readTable(cluster, table, needs.get('table', table)?.size);
-      held = { digest: table, sections };
+      cachedTable = { digest: table, sections };
     }
-    return held.sections[section]!;
+    return cachedTable.sections[section]!;
   };
 }
 
@@ -287,7 +287,7 @@ interface KeyHashes {
 
 /** @param folder where the temporary file is created if it is needed */
 export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_BYTES): KeyHashes {
-  const held = new Map<string, Uint32Array>();
+  const hashesInMemory = new Map<string, Uint32Array>();
   const spilled = new Map<string, { position: number; length: number }>();
   let heldBytes = 0;
   let fd: number | undefined;
@@ -295,7 +295,7 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
   return {
     put(chunk, hashes) {
       if (heldBytes + hashes.byteLength <= maxMemoryBytes) {
-        held.set(chunk, hashes);
+        hashesInMemory.set(chunk, hashes);
         heldBytes += hashes.byteLength;
         return;
       }
@@ -306,7 +306,7 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
     },
     get(chunk) {
       const place = spilled.get(chunk);
-      if (place === undefined) return held.get(chunk);
+      if (place === undefined) return hashesInMemory.get(chunk);
       const hashes = new Uint32Array(place.length);
       readFully(fd!, asBytes(hashes), place.position);
       return hashes;

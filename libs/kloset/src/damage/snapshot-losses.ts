@@ -166,7 +166,7 @@ function encryptKeyNames(
   const first = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
   const writer = new ByteWriter(bytes + first.length * 2 + 8).varint(first.length);
   for (const name of first) writer.lengthPrefixed(name);
-  const { enc, sealed } = encryptSections(
+  const { enc, ciphertexts } = encryptSections(
     ring.dataPublicKey(epoch),
     lostKeysContext(ring.store, id, snapshot, epoch),
     [{ plain: compressWithSize([writer.finish()]) }],
@@ -174,7 +174,7 @@ function encryptKeyNames(
   return {
     epoch,
     key: Buffer.from(enc).toString('base64'),
-    sealed: Buffer.from(sealed[0]!).toString('base64'),
+    sealed: Buffer.from(ciphertexts[0]!).toString('base64'),
   };
 }
 

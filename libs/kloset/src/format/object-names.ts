@@ -16,7 +16,7 @@ export const SPACE_PROBE = `${CLUSTERS_PREFIX}space-probe`;
  * The change log gains an object every minute, so it is kept outside the cluster folders, which every backup
  * lists.
  */
-export const FOLLOWED_PREFIX = 'followed/';
+export const CHANGE_LOG_PREFIX = 'followed/';
 
 /**
  * The prefixes of the root files other than `kloset.json`. Each cluster's folder holds copies of these files.
@@ -94,7 +94,7 @@ export function monitoringPrefix(cluster: string): string {
 }
 
 export function changeLogPrefix(cluster: string): string {
-  return `${FOLLOWED_PREFIX}${cluster}/`;
+  return `${CHANGE_LOG_PREFIX}${cluster}/`;
 }
 
 /**

@@ -55,11 +55,11 @@ describe('the key roles', () => {
   it('let owners and writers encrypt chunks, but only owners decrypt them', async () => {
     const context = contextIn(prod, 'chunk');
     for (const from of [owner, writer, prodWriter]) {
-      const { enc, sealed } = encryptSections(from.dataPublicKey(1), context, [
+      const { enc, ciphertexts } = encryptSections(from.dataPublicKey(1), context, [
         { plain: Buffer.from('rows') },
       ]);
       const opener = createSectionDecrypter(owner.dataPrivateKey(1), enc, context, 1);
-      expect(Buffer.from(opener.open(0, sealed[0]!)).toString()).toBe('rows');
+      expect(Buffer.from(opener.open(0, ciphertexts[0]!)).toString()).toBe('rows');
     }
     for (const ring of [writer, prodWriter, maintenanceRing]) {
       expect(await captureErrorCode(() => ring.dataPrivateKey(1))).toBe('key.needs-owner');
@@ -141,7 +141,7 @@ describe('a rotation', () => {
     const after = ownerRing(rotated);
     expect(after.epoch).toBe(2);
     const opener = createSectionDecrypter(after.dataPrivateKey(1), chunk.enc, context, 1);
-    expect(Buffer.from(opener.open(0, chunk.sealed[0]!)).toString()).toBe('rows');
+    expect(Buffer.from(opener.open(0, chunk.ciphertexts[0]!)).toString()).toBe('rows');
     for (const ring of [
       createCredentialRing(issueWriterCredential(rotated)),
       createCredentialRing(issueWriterCredential(rotated, 'prod')),

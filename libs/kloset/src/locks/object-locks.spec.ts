@@ -37,7 +37,7 @@ beforeEach(async () => {
 afterEach(() => test.remove());
 
 const lock: ObjectLock = {
-  wanted: { mode: 'compliance', days: 30 },
+  requestedTerms: { mode: 'compliance', days: 30 },
   verify: () =>
     Promise.resolve({
       enabled: true,
@@ -205,17 +205,23 @@ describe('extending locks', () => {
 
 describe('the location of a new store', () => {
   const report = { enabled: true, byDefault: undefined, versioned: true, reason: 'it was removed' };
-  const place = (wanted: ObjectLock['wanted']): Storage => ({ ...test.storage, lock: { ...lock, wanted } });
+  const place = (wanted: ObjectLock['requestedTerms']): Storage => ({
+    ...test.storage,
+    lock: { ...lock, requestedTerms: wanted },
+  });
 
   it('is rejected only if its URL requests locks that are not enforced', async () => {
-    const ask = (wanted: ObjectLock['wanted'], enforced: boolean | undefined): Promise<string | undefined> =>
+    const ask = (
+      wanted: ObjectLock['requestedTerms'],
+      enforced: boolean | undefined,
+    ): Promise<string | undefined> =>
       captureErrorCode(() => {
         requireRequestedLocksEnforced(place(wanted), { ...report, enforced });
       });
-    expect(await ask(lock.wanted, false)).toBe('store.not-locked');
+    expect(await ask(lock.requestedTerms, false)).toBe('store.not-locked');
     expect(() => {
-      requireRequestedLocksEnforced(place(lock.wanted), { ...report, enforced: true });
-      requireRequestedLocksEnforced(place(lock.wanted), { ...report, enforced: undefined });
+      requireRequestedLocksEnforced(place(lock.requestedTerms), { ...report, enforced: true });
+      requireRequestedLocksEnforced(place(lock.requestedTerms), { ...report, enforced: undefined });
       requireRequestedLocksEnforced(place(undefined), { ...report, enforced: false });
     }).not.toThrow();
   });

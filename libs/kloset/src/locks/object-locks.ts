@@ -284,7 +284,7 @@ export async function testLockEnforcement(
  * @throws KlosetStoreError `store.not-locked`
  */
 export function requireRequestedLocksEnforced({ lock, url }: Storage, report: LockReport | undefined): void {
-  if (lock?.wanted === undefined || report?.enforced !== false) return;
+  if (lock?.requestedTerms === undefined || report?.enforced !== false) return;
   throw new KlosetStoreError(
     'store.not-locked',
     `the store URL requests object locks, but ${url.replace(/\?.*/, '')} does not enforce them: ${report.reason ?? 'a locked object could be deleted'}`,

@@ -83,13 +83,13 @@ export function encryptChunk(
     head.writeUInt32LE(plaintext.length, HEADER_BYTES + 1 + i * 8);
     head.writeUInt32LE(sections[i]!.length + SECTION_OVERHEAD, HEADER_BYTES + 5 + i * 8);
   });
-  const { enc, sealed } = encryptSections(
+  const { enc, ciphertexts } = encryptSections(
     publicKey,
     chunkContext(key),
     sections.map((plaintext) => ({ plain: plaintext, aad: head })),
   );
   sections.forEach(releaseBuffer);
-  return [head, enc, ...sealed];
+  return [head, enc, ...ciphertexts];
 }
 
 /**
@@ -255,7 +255,7 @@ interface EncryptedSections {
   /** HPKE's encapsulated key, 1,120 bytes. */
   readonly enc: Uint8Array;
   /** In the order given; each 16 bytes longer than its plain text. */
-  readonly sealed: Uint8Array[];
+  readonly ciphertexts: Uint8Array[];
 }
 
 /**
@@ -279,7 +279,7 @@ export function encryptSections(
   const ciphertexts = sections.map(({ plain, aad }, index) =>
     encryptWithOneTimeKey(sectionKey(exporter, index, sections.length), aad ?? NO_AAD, plain),
   );
-  return { enc: encapsulation, sealed: ciphertexts };
+  return { enc: encapsulation, ciphertexts };
 }
 
 /** Decrypts the sections of one chunk individually. */

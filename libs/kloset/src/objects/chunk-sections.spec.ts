@@ -22,7 +22,7 @@ const values = { plain: Buffer.from('the values, which are longer'), aad: header
 
 describe('the encrypted sections of a chunk', () => {
   it('fail to decrypt after any bit flip in the encapsulated key', async () => {
-    const { enc, sealed } = encryptSections(publicKey, context, [keys]);
+    const { enc, ciphertexts } = encryptSections(publicKey, context, [keys]);
     const flips = [...Array(X_WING.encapsulationBytes).keys()].map((byte) => byte * 8 + (byte % 8));
     // Flip every bit of the X25519 key. X25519 ignores its highest bit, so only the hash protects that one.
     for (let bit = 1088 * 8; bit < 1120 * 8; bit += 1) flips.push(bit);
@@ -30,36 +30,38 @@ describe('the encrypted sections of a chunk', () => {
       const altered = Uint8Array.from(enc);
       altered[bit >> 3]! ^= 1 << (bit & 7);
       const open = (): unknown =>
-        createSectionDecrypter(privateKey, altered, context, 1).open(0, sealed[0]!, header);
+        createSectionDecrypter(privateKey, altered, context, 1).open(0, ciphertexts[0]!, header);
       expect(await captureErrorCode(open)).toBe('seal.does-not-open');
     }
   });
 
   it('fail to decrypt if the encapsulated key is truncated or a low-order point', async () => {
-    const { enc, sealed } = encryptSections(publicKey, context, [keys]);
+    const { enc, ciphertexts } = encryptSections(publicKey, context, [keys]);
     const zero = Uint8Array.from(enc).fill(0, 1088);
     for (const wrong of [enc.subarray(1), new Uint8Array(0), zero]) {
       const open = (): unknown =>
-        createSectionDecrypter(privateKey, wrong, context, 1).open(0, sealed[0]!, header);
+        createSectionDecrypter(privateKey, wrong, context, 1).open(0, ciphertexts[0]!, header);
       expect(await captureErrorCode(open)).toBe('seal.does-not-open');
     }
   });
 
   it('cannot be swapped, dropped, repeated or used with another header', async () => {
-    const { enc, sealed } = encryptSections(publicKey, context, [keys, values]);
+    const { enc, ciphertexts } = encryptSections(publicKey, context, [keys, values]);
     const both = createSectionDecrypter(privateKey, enc, context, 2);
-    expect(await captureErrorCode(() => both.open(0, sealed[1]!, header))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => both.open(1, sealed[0]!, header))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => both.open(1, sealed[1]!, Buffer.from('Header')))).toBe(
+    expect(await captureErrorCode(() => both.open(0, ciphertexts[1]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, ciphertexts[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, ciphertexts[1]!, Buffer.from('Header')))).toBe(
       'seal.does-not-open',
     );
-    expect(await captureErrorCode(() => both.open(1, sealed[1]!))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, ciphertexts[1]!))).toBe('seal.does-not-open');
     for (const count of [1, 3]) {
       const other = createSectionDecrypter(privateKey, enc, context, count);
-      expect(await captureErrorCode(() => other.open(0, sealed[0]!, header))).toBe('seal.does-not-open');
+      expect(await captureErrorCode(() => other.open(0, ciphertexts[0]!, header))).toBe('seal.does-not-open');
     }
     const second = encryptSections(publicKey, context, [keys, values]);
-    expect(await captureErrorCode(() => both.open(0, second.sealed[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(0, second.ciphertexts[0]!, header))).toBe(
+      'seal.does-not-open',
+    );
   });
 
   it.each<[string, Partial<ObjectContext>]>([
@@ -67,13 +69,13 @@ describe('the encrypted sections of a chunk', () => {
     ['another kind', { kind: 'table' }],
     ['another format', { format: 2 }],
   ])('fail to decrypt in %s', async (_where, change) => {
-    const { enc, sealed } = encryptSections(publicKey, context, [keys]);
+    const { enc, ciphertexts } = encryptSections(publicKey, context, [keys]);
     const opener = createSectionDecrypter(privateKey, enc, { ...context, ...change }, 1);
-    expect(await captureErrorCode(() => opener.open(0, sealed[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opener.open(0, ciphertexts[0]!, header))).toBe('seal.does-not-open');
   });
 
   it('can be decrypted with another HPKE implementation, as documented', async () => {
-    const { enc, sealed } = encryptSections(publicKey, context, [keys, values]);
+    const { enc, ciphertexts } = encryptSections(publicKey, context, [keys, values]);
     const suite = new CipherSuite({ kem: new XWing(), kdf: new HkdfSha256(), aead: new ExportOnly() });
     const pair = (await new XWing().generateKeyPairDerand(privateKey)) as webcrypto.CryptoKeyPair;
     const hpke = await suite.createRecipientContext({
@@ -90,8 +92,8 @@ describe('the encrypted sections of a chunk', () => {
     const key = Buffer.from(await hpke.export(Uint8Array.from(exporterContext).buffer, 32));
     const decipher = createDecipheriv('aes-256-gcm', key, Buffer.alloc(12));
     decipher.setAAD(header);
-    decipher.setAuthTag(sealed[1]!.subarray(-16));
-    const plain = Buffer.concat([decipher.update(sealed[1]!.subarray(0, -16)), decipher.final()]);
+    decipher.setAuthTag(ciphertexts[1]!.subarray(-16));
+    const plain = Buffer.concat([decipher.update(ciphertexts[1]!.subarray(0, -16)), decipher.final()]);
     expect(plain).toEqual(values.plain);
   });
 });

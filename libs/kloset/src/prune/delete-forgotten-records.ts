@@ -25,11 +25,11 @@ export async function deleteForgottenRecords(
     return;
   }
   const all = [...present, ...forgotten].sort((a, b) => +a.time - +b.time);
-  const always = await findAlwaysKept(run.cluster, all, folder.snapshots);
-  const isProven = present.some(({ worth }) => worth === 2);
+  const keepReasons = await findAlwaysKept(run.cluster, all, folder.snapshots);
+  const hasVerifiedSnapshot = present.some(({ worth }) => worth === 2);
   const removable = candidates.filter((id) => {
     const reasons = [
-      ...(always.get(id) ?? []).filter((reason) => reason !== 'newest-proven' || !isProven),
+      ...(keepReasons.get(id) ?? []).filter((reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot),
       ...(pinned.has(id) ? (['pinned'] as const) : []),
     ];
     if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });

@@ -53,11 +53,12 @@ export async function joinOldSegments(
     signal?.throwIfAborted();
     const joined = hour.filter(({ id }) => isJoinedId(id));
     let single = hour.filter(({ id }) => !isJoinedId(id));
-    for (const by of single.length === 0 ? [] : joined) {
-      const known = await readSegmentIds(cluster, by, signal);
-      const segments = single.filter(({ id }) => known.has(segmentIdOf(id)));
-      if (segments.length > 0 && isOldEnoughToJoin(by)) covered.push({ by, segments });
-      single = single.filter(({ id }) => !known.has(segmentIdOf(id)));
+    for (const joinedObject of single.length === 0 ? [] : joined) {
+      const containedIds = await readSegmentIds(cluster, joinedObject, signal);
+      const segments = single.filter(({ id }) => containedIds.has(segmentIdOf(id)));
+      if (segments.length > 0 && isOldEnoughToJoin(joinedObject))
+        covered.push({ by: joinedObject, segments });
+      single = single.filter(({ id }) => !containedIds.has(segmentIdOf(id)));
     }
     if (!single.every(isOldEnoughToJoin)) continue;
     for (const part of groupBySize(single)) await writeJoinedObject(cluster, part, signal);
@@ -77,8 +78,8 @@ async function renewSignaturesAfterRotation(
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<readonly Covered[]> {
-  const begun = cluster.ring.epochs.slice(1).map(({ created }) => Date.parse(created));
-  const rotated = begun.findLast((each) => each <= now.getTime()) ?? -Infinity;
+  const epochStarts = cluster.ring.epochs.slice(1).map(({ created }) => Date.parse(created));
+  const rotated = epochStarts.findLast((each) => each <= now.getTime()) ?? -Infinity;
   const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotated;
   const joined = listed.filter(({ id }) => isJoinedId(id));
   const signed = Map.groupBy(
@@ -92,9 +93,14 @@ async function renewSignaturesAfterRotation(
     sizeOf: ({ size }: ListedSegment) => size,
   };
   await forEachConcurrently(joined.filter(predatesRotation), limits, async (each) => {
-    const by = await findContainingObject(cluster, each, signed.get(hourOfId(each.id)) ?? [], signal);
-    if (by === undefined) await rejoinIntactSegments(cluster, each.id, signal);
-    else covered.push({ by, segments: [each] });
+    const containingObject = await findContainingObject(
+      cluster,
+      each,
+      signed.get(hourOfId(each.id)) ?? [],
+      signal,
+    );
+    if (containingObject === undefined) await rejoinIntactSegments(cluster, each.id, signal);
+    else covered.push({ by: containingObject, segments: [each] });
   });
   return covered;
 }
@@ -107,11 +113,11 @@ async function findContainingObject(
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment | undefined> {
   if (others.length === 0) return undefined;
-  const own = [...(await readSegmentIds(cluster, object, signal))];
-  if (own.length === 0) return undefined;
+  const segmentIds = [...(await readSegmentIds(cluster, object, signal))];
+  if (segmentIds.length === 0) return undefined;
   for (const other of others) {
     const ids = await readSegmentIds(cluster, other, signal);
-    if (own.every((id) => ids.has(id))) return other;
+    if (segmentIds.every((id) => ids.has(id))) return other;
   }
   return undefined;
 }

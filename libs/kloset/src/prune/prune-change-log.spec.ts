@@ -81,10 +81,10 @@ describe('pruning the change log', () => {
     pass(1);
     expect(await run({ dryRun: true })).toMatchObject({ followed: 1, freed: { objects: 1 } });
     expect(await left()).toHaveLength(2);
-    expect(await run({ keepFollowedMs: 200 * HOUR })).toMatchObject({ followed: 0 });
+    expect(await run({ keepChangeLogMs: 200 * HOUR })).toMatchObject({ followed: 0 });
     expect(await run()).toMatchObject({ followed: 1, freed: { objects: 1 }, stopped: undefined });
     expect(await left()).toEqual([later]);
-    expect(await run({ keepFollowedMs: 0 })).toMatchObject({ followed: 1 });
+    expect(await run({ keepChangeLogMs: 0 })).toMatchObject({ followed: 1 });
     expect(await left()).toEqual([]);
   });
 

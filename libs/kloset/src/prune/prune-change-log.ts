@@ -24,7 +24,7 @@ import {
 const DAY_MS = 86_400_000;
 
 /** The default retention period of the change log. */
-export const KEEP_FOLLOWED_MS = 7 * DAY_MS;
+export const KEEP_CHANGE_LOG_MS = 7 * DAY_MS;
 
 const DELETE_CONCURRENCY = 16;
 
@@ -99,18 +99,18 @@ export async function pruneChangeLog(
   await removeAll(cluster, findObsoleteIndexes(indexes, left, window.now), removals);
   try {
     const recent = left.filter(({ id }) => isRecentId(id));
-    const ordinary = left.filter(({ id }) => !isRecentId(id));
+    const ordinaryObjects = left.filter(({ id }) => !isRecentId(id));
     const remove = (segments: readonly ListedSegment[]) => removeAll(cluster, segments, removals);
     const { uncovered, refusedFromMs } = await deleteRolledUpSegments(
       cluster,
-      { recent, ordinary },
+      { recent, ordinary: ordinaryObjects },
       window.now,
       remove,
       signal,
     );
     const covered = await joinOldSegments(
       cluster,
-      sortBySegmentId([...ordinary, ...uncovered]),
+      sortBySegmentId([...ordinaryObjects, ...uncovered]),
       window.now,
       signal,
     );
@@ -166,17 +166,17 @@ async function removeAll(
   onRemoved: (object: ListedSegment) => void = () => undefined,
 ): Promise<boolean> {
   for (let at = 0; at < objects.length; at += DELETE_CONCURRENCY) {
-    let gone = 0;
+    let deletedCount = 0;
     await forEachConcurrently(
       objects.slice(at, at + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
         if (!(await removals.delete(changeLogObjectName(cluster.id, object.id), object))) return;
-        gone++;
+        deletedCount++;
         onRemoved(object);
       },
     );
-    if (gone > 0) continue;
+    if (deletedCount > 0) continue;
     if (removals.waiting.some(({ why }) => why === 'locked'))
       removals.recordPostponed('locked', objects.slice(at + DELETE_CONCURRENCY), undefined);
     return false;

@@ -8,7 +8,7 @@ import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/snapshot-history.ts';
 import { deletionTimings } from '../store/store.ts';
-import { KEEP_FOLLOWED_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
+import { KEEP_CHANGE_LOG_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { notDeletedError, retiredKeyError, unknownNamesError } from './prune-errors.ts';
 import { deleteForgottenRecords } from './delete-forgotten-records.ts';
@@ -69,7 +69,8 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   const history = await readRecords(run, folder);
   await run.lists.refresh(modificationTimes(folder.deletionLists));
   await deleteForgottenRecords(run, folder, history);
-  if (run.options.isFollowed) await run.tryWriting(() => deleteExpiredSegments(run, folder, history, began));
+  if (run.options.hasChangeLog)
+    await run.tryWriting(() => deleteExpiredSegments(run, folder, history, began));
   await requireNothingMissing(run, folder, history);
   if (!run.isStoreFull) await run.tryWriting(() => deleteAndScheduleObjects(run, folder, began));
   if (run.isStoreFull || (await needsSpaceEarly(run, folder, began)))
@@ -128,17 +129,17 @@ async function deleteExpiredSegments(
   history: History,
   now: Date,
 ): Promise<void> {
-  const { keepFollowedMs: keepMs = KEEP_FOLLOWED_MS, massDeletion, dryRun, signal } = run.options;
+  const { keepChangeLogMs: keepMs = KEEP_CHANGE_LOG_MS, massDeletion, dryRun, signal } = run.options;
   const bases = history.present.filter(canBeBaseSnapshot);
-  const taken = bases.map(({ time }) => time);
-  const window = { now, keepMs, taken, oldest: findOldestSnapshotTime(run, folder, history) };
+  const snapshotTimes = bases.map(({ time }) => time);
+  const window = { now, keepMs, taken: snapshotTimes, oldest: findOldestSnapshotTime(run, folder, history) };
   try {
     const warn = (sentence: string): void => void run.warnings.add(sentence);
     const options = { dryRun, signal, warn };
     const extended = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
     const beforeWindow = bases.filter(({ time }) => +time <= +now - extended.keepMs);
     const damaged = await findDamagedBases(run.cluster, folder, beforeWindow);
-    run.followed = await pruneChangeLog(
+    run.deletedChangeLogObjects = await pruneChangeLog(
       run.cluster,
       { ...extended, taken: bases.filter((each) => !damaged.includes(each)).map(({ time }) => time) },
       run.removals,

@@ -31,8 +31,8 @@ export interface PruneClusterOptions {
   /** Tests whether the store is full although it accepts small objects. */
   readonly rejectsChunks: () => Promise<boolean>;
   /** Whether the cluster may have a change log. */
-  readonly isFollowed: boolean;
-  readonly keepFollowedMs: number | undefined;
+  readonly hasChangeLog: boolean;
+  readonly keepChangeLogMs: number | undefined;
   readonly massDeletion?: MassDeletionPolicy | undefined;
   readonly signal: AbortSignal | undefined;
   readonly now: () => Date;
@@ -47,7 +47,7 @@ export class PruneRun {
   readonly options: PruneClusterOptions;
   readonly removed: string[] = [];
   readonly kept: PrunedCluster['kept'][number][] = [];
-  followed = 0;
+  deletedChangeLogObjects = 0;
   readonly removals: ObjectDeleter;
   readonly warnings = new Set<string>();
   readonly needs: NeededObjectIndex = createNeededObjectIndex();
@@ -79,7 +79,7 @@ export class PruneRun {
       cluster: this.cluster.id,
       removed: this.removed,
       kept: this.kept,
-      followed: this.followed,
+      followed: this.deletedChangeLogObjects,
       freed: this.removals.freed,
       waiting: this.removals.waiting,
       stopped: this.stopped,

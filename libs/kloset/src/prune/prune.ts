@@ -14,7 +14,7 @@ export interface PruneOptions {
   /** Report what would be deleted, without changing anything. Default: false. */
   readonly dryRun?: boolean | undefined;
   /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: one week. */
-  readonly keepFollowedMs?: number | undefined;
+  readonly keepChangeLogMs?: number | undefined;
   /** Extends that period while the restore point before a mass deletion is on hold. Default: no hold. */
   readonly massDeletion?: MassDeletionPolicy | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -35,21 +35,21 @@ const CLUSTER_CONCURRENCY = 4;
  * reason
  */
 export async function prune(store: Store, ring: KeyRing, options: PruneOptions = {}): Promise<PruneReport> {
-  const { dryRun = false, keepFollowedMs, massDeletion, signal, now = () => new Date() } = options;
+  const { dryRun = false, keepChangeLogMs, massDeletion, signal, now = () => new Date() } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.keeperKey(ring.epoch);
   const clusters = await selectClusters(store, ring, options.cluster);
-  const followed = await listClustersWithChangeLog(store);
+  const clustersWithChangeLog = await listClustersWithChangeLog(store);
   let probe: Promise<boolean> | undefined;
   return {
     clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {
       // If the change logs could not be listed, try anyway, so that each cluster reports the error.
-      const isFollowed = followed?.has(cluster.id) ?? true;
+      const hasChangeLog = clustersWithChangeLog?.has(cluster.id) ?? true;
       return pruneCluster(cluster, {
         dryRun,
         rejectsChunks: () => (probe ??= rejectsChunks(store, signal)),
-        isFollowed,
-        keepFollowedMs,
+        hasChangeLog,
+        keepChangeLogMs,
         massDeletion,
         signal,
         now,

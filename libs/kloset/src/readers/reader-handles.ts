@@ -1,7 +1,7 @@
 /* Creates the store handles that use header indexes. A writer key can forge those, so nothing that changes a store may use such a handle. */
 import { readLastCheckReport } from '../check/check-reports.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { FOLLOWED_PREFIX, markerName } from '../format/object-names.ts';
+import { CHANGE_LOG_PREFIX, markerName } from '../format/object-names.ts';
 import { listIds } from '../store/list-ids.ts';
 import { ReadMemo } from '../store/read-memo.ts';
 import { type Store } from '../store/store.ts';
@@ -32,6 +32,6 @@ async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefi
     (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
   return (
     problems > found.length ||
-    found.some(({ object, problem }) => object.startsWith(FOLLOWED_PREFIX) && problem !== 'missing')
+    found.some(({ object, problem }) => object.startsWith(CHANGE_LOG_PREFIX) && problem !== 'missing')
   );
 }

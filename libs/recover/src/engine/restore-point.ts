@@ -99,7 +99,7 @@ export async function assessRestorePoint(
 
 function frozenError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
   const { id, revision } = snapshot.summary;
-  const source = { revision: snapshot.whole && revision, ...storeOptions };
+  const source = { revision: snapshot.original && revision, ...storeOptions };
   return new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {
     advice: [
       `To see how long that takes: ${suggestCommand('restore', [id], { ...source, thawPlan: true })}`,

@@ -32,7 +32,7 @@ export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<
   return {
     // etcd stores each alarm as the key of its row.
     alarms: bucketRows('alarm').map(({ key }) => parseAlarm(key)),
-    authEnabled: snapshot.below === undefined && findBucketValue('auth', 'authEnabled')?.[0] === 1,
+    authEnabled: snapshot.keySubset === undefined && findBucketValue('auth', 'authEnabled')?.[0] === 1,
     clusterVersion: clusterVersion && decodeUtf8(clusterVersion),
   };
 }

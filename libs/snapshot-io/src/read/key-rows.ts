@@ -19,7 +19,7 @@ const KEY_BYTES_PER_ROW = 128;
  * @throws KlosetStoreError
  */
 export async function forEachKeyRow(
-  { cluster, map: { rowChunks }, held }: Pick<OpenedSnapshot, 'cluster' | 'map' | 'held'>,
+  { cluster, map: { rowChunks }, decodedChunks }: Pick<OpenedSnapshot, 'cluster' | 'map' | 'decodedChunks'>,
   loadTable: LoadTable,
   take: KeyRowVisitor,
   signal?: AbortSignal,
@@ -30,7 +30,7 @@ export async function forEachKeyRow(
     (digest) => readKeySection(cluster, byDigest.get(digest)!, signal),
     (index) => decodeRowsPayload(index, undefined),
     undefined,
-    held,
+    decodedChunks,
     ({ rows }) => rows * KEY_BYTES_PER_ROW,
   );
   const yieldIfDue = createEventLoopYielder(signal);

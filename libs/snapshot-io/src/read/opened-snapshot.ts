@@ -23,11 +23,11 @@ export interface OpenedSnapshot {
   /** What the snapshot has permanently lost. `map` then covers only the remainder. */
   readonly loss?: Loss | undefined;
   /** The original snapshot, if this one was derived from it by `deriveSnapshotAtRevision` or `narrowToPrefix`. */
-  readonly whole?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
+  readonly original?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
   /** Chunks that were decoded while deriving this state, by digest. A restore reuses them. */
-  readonly held?: ReadonlyMap<string, DecodedRows> | undefined;
+  readonly decodedChunks?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Set if `narrowToPrefix` limited this snapshot to some of its keys. */
-  readonly below?: KeySubset | undefined;
+  readonly keySubset?: KeySubset | undefined;
   /** Set by `withUsersOf`: the rows that replace those of the authentication buckets, by bucket name. */
   readonly authRows?: ReadonlyMap<string, readonly PlainBucketRow[]> | undefined;
   /** The granted TTLs in seconds, by lease id, that the change log has recorded. */

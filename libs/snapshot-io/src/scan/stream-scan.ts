@@ -117,8 +117,8 @@ function analyzeDatabaseTree(
     return decodeBuckets(file, source, scanner, digester, log);
   } catch (error) {
     if (error instanceof NotDecodable) {
-      const foreign = error instanceof NotAnEtcdDatabase;
-      return { decoded: false, reason: error.message, foreign, damaged: false, pageSize };
+      const isNotEtcd = error instanceof NotAnEtcdDatabase;
+      return { decoded: false, reason: error.message, foreign: isNotEtcd, damaged: false, pageSize };
     }
     if ((error instanceof BoltError && error.code !== 'bbolt.read') || error instanceof MvccError) {
       return {

@@ -21,7 +21,7 @@ import { listVersions } from './list-blobs.ts';
  */
 export function blobLock(azure: AzblobConnection): ObjectLock {
   return {
-    wanted: azure.address.lock,
+    requestedTerms: azure.address.lock,
 
     verify: ({ signal } = {}) => verifyLockEnforcement(azure, signal),
 

@@ -73,7 +73,7 @@ describe('an immutability policy', () => {
     'in %s mode, set in the address, prevents deleting or hiding a blob',
     async (mode) => {
       const locked = await open(`&lock=${mode}:3d`);
-      expect(locked.lock!.wanted).toEqual({ mode, days: 3 });
+      expect(locked.lock!.requestedTerms).toEqual({ mode, days: 3 });
       await locked.put('a', Buffer.from('bytes'));
       const lock = await locked.lock!.getLock('a');
       expect(lock!.mode).toBe(mode);

@@ -156,7 +156,7 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
       async (mode) => {
         const url = `${server.url('locked', mode)}&lock=${mode}:3d`;
         await using(url, async (storage) => {
-          expect(storage.lock!.wanted).toEqual({ mode, days: 3 });
+          expect(storage.lock!.requestedTerms).toEqual({ mode, days: 3 });
           await storage.put('a', Buffer.from('bytes'));
           const lock = await storage.lock!.getLock('a');
           expect(lock!.mode).toBe(mode);

@@ -16,7 +16,7 @@ import { readLockConfiguration, verifyLockEnforcement } from './verify-lock.ts';
 
 export function objectLock(s3: S3Connection): ObjectLock {
   return {
-    wanted: s3.address.lock,
+    requestedTerms: s3.address.lock,
 
     verify: ({ signal } = {}) => verifyLockEnforcement(s3, signal),
 

@@ -177,8 +177,8 @@ export class BoundedResponse {
   }
 }
 
-function malformedResponseError(what: string): EtcdError {
-  return new EtcdError('etcd.bad-response', `The gRPC response is not valid: it contains ${what}.`, {
+function malformedResponseError(detail: string): EtcdError {
+  return new EtcdError('etcd.bad-response', `The gRPC response is not valid: it contains ${detail}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });
 }

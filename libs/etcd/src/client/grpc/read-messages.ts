@@ -44,11 +44,11 @@ export async function* readMessages(
 function parseLengthPrefix(prefix: Buffer, maxBytes: number): number {
   const length = prefix.readUInt32BE(1);
   if (prefix[0] === 0 && length <= maxBytes) return length;
-  const [code, what] =
+  const [code, detail] =
     prefix[0] === 0
       ? (['etcd.too-much', `a message of ${length} bytes`] as const)
       : (['etcd.bad-response', 'a compressed message'] as const);
-  throw new EtcdError(code, `The gRPC stream cannot be read: it has ${what}.`, {
+  throw new EtcdError(code, `The gRPC stream cannot be read: it has ${detail}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });
 }

@@ -138,7 +138,7 @@ function decodeRangeResponse(message: Uint8Array): RangeResponse {
 }
 
 function decodeKey(message: Uint8Array): StoredKey {
-  const found: { -readonly [Field in keyof StoredKey]: StoredKey[Field] } = {
+  const storedKey: { -readonly [Field in keyof StoredKey]: StoredKey[Field] } = {
     key: new Uint8Array(),
     createRevision: 0n,
     modRevision: 0n,
@@ -148,17 +148,17 @@ function decodeKey(message: Uint8Array): StoredKey {
   };
   readFields(message, {
     varint(field, value) {
-      if (field === 2) found.createRevision = toSignedInt64(value);
-      else if (field === 3) found.modRevision = toSignedInt64(value);
-      else if (field === 4) found.version = toSignedInt64(value);
-      else if (field === 6) found.lease = toSignedInt64(value);
+      if (field === 2) storedKey.createRevision = toSignedInt64(value);
+      else if (field === 3) storedKey.modRevision = toSignedInt64(value);
+      else if (field === 4) storedKey.version = toSignedInt64(value);
+      else if (field === 6) storedKey.lease = toSignedInt64(value);
     },
     bytes(field, value) {
-      if (field === 1) found.key = value;
-      else if (field === 5) found.value = value;
+      if (field === 1) storedKey.key = value;
+      else if (field === 5) storedKey.value = value;
     },
   });
-  return found;
+  return storedKey;
 }
 
 /** The comparison `EQUAL` is 0 and is therefore omitted. A missing key has the modification revision 0. */

@@ -120,8 +120,8 @@ function readBytes(cursor: Cursor, length: number): Uint8Array {
   return value;
 }
 
-function malformedMessageError(what: string): EtcdError {
-  return new EtcdError('etcd.bad-response', `A message cannot be decoded: it has ${what}.`, {
+function malformedMessageError(detail: string): EtcdError {
+  return new EtcdError('etcd.bad-response', `A message cannot be decoded: it has ${detail}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });
 }

@@ -42,7 +42,7 @@ export interface Chain {
   readonly received: RecentRevisions;
 }
 
-export class ChainKeeper {
+export class ChainManager {
   readonly #options: FollowOptions;
   readonly #state: FollowerState;
   readonly #fail: (error: unknown) => void;
@@ -113,8 +113,8 @@ export class ChainKeeper {
       const stored = await compareWithCluster(client, end, signal);
       if (!(stored instanceof RecentRevisions) && stored.cause === 'rollback') return { ...stored, after };
     }
-    const own = await compareWithCluster(client, received, signal);
-    if (!(own instanceof RecentRevisions)) return own;
+    const chainComparison = await compareWithCluster(client, received, signal);
+    if (!(chainComparison instanceof RecentRevisions)) return chainComparison;
     return end === undefined || end.timeline === timelineNumber
       ? undefined
       : { after, cause: 'new timeline', reason: `The store has continued with timeline ${end.timeline}.` };
@@ -125,8 +125,9 @@ export class ChainKeeper {
     resume: ResumePoint,
   ): Promise<RecentRevisions | HistoryBreak> {
     const { signal } = this.#options;
-    const beyond = resume.beyond && (await compareWithCluster(client, resume.beyond, signal));
-    if (beyond !== undefined && !(beyond instanceof RecentRevisions)) return beyond;
+    const historyEndComparison = resume.beyond && (await compareWithCluster(client, resume.beyond, signal));
+    if (historyEndComparison !== undefined && !(historyEndComparison instanceof RecentRevisions))
+      return historyEndComparison;
     return compareWithCluster(client, resume, signal, resume.matchesHash);
   }
 
@@ -150,7 +151,7 @@ export class ChainKeeper {
   }
 
   #inStore<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
-    const { inStore, limitConcurrency = (limited: () => Promise<T>) => limited(), signal } = this.#options;
+    const { inStore, limitConcurrency = (task: () => Promise<T>) => task(), signal } = this.#options;
     return limitConcurrency(() =>
       inStore((cluster) => {
         signal.throwIfAborted();
