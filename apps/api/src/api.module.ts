@@ -50,7 +50,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     ServiceInfoModule,
   ],
 })
-export class ApiModule {}
+class ApiModule {}
 
 export function apiModule(boot: Boot): DynamicModule {
   return { module: ApiModule, imports: [bootModule(boot)] };

@@ -1,3 +1,2 @@
-export { type Api, createApi, startApi } from './api.ts';
+export { startApi } from './api.ts';
 export { apiModule } from './api.module.ts';
-export { openApiDocument } from './contract/openapi.ts';

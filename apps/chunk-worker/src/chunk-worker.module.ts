@@ -4,7 +4,7 @@ import { EncryptionProcessor } from './encryption.processor.ts';
 
 /** Compresses staged chunks, encrypts them to their store's public key, and queues them for the storage writer. */
 @Module({ providers: [EncryptionProcessor] })
-export class ChunkWorkerModule {}
+class ChunkWorkerModule {}
 
 export function chunkWorkerModule(boot: Boot): DynamicModule {
   return { module: ChunkWorkerModule, imports: [bootModule(boot)] };

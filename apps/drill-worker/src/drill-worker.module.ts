@@ -4,7 +4,7 @@ import { DrillProcessor } from './drill.processor.ts';
 
 /** Runs drills (test restores): it periodically restores each cluster's latest snapshot and starts an etcd on it. It needs the owner keys. */
 @Module({ providers: [DrillProcessor] })
-export class DrillWorkerModule {}
+class DrillWorkerModule {}
 
 export function drillWorkerModule(boot: Boot): DynamicModule {
   return { module: DrillWorkerModule, imports: [bootModule(boot)] };

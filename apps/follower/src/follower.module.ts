@@ -4,7 +4,7 @@ import { FollowerService, REBALANCE_INTERVAL } from './follower.service.ts';
 
 /** Continuous backup: stores every change between snapshots for the clusters whose definition has `follow`. */
 @Module({ providers: [FollowerService, { provide: REBALANCE_INTERVAL, useValue: 10_000 }] })
-export class FollowerModule {}
+class FollowerModule {}
 
 export function followerModule(boot: Boot): DynamicModule {
   return { module: FollowerModule, imports: [bootModule(boot)] };

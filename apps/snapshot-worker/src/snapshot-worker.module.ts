@@ -4,7 +4,7 @@ import { BackupProcessor } from './backup.processor.ts';
 
 /** Takes snapshots of etcd clusters, stages their new rows as chunks, and commits each snapshot once its chunks are stored. */
 @Module({ providers: [BackupProcessor] })
-export class SnapshotWorkerModule {}
+class SnapshotWorkerModule {}
 
 export function snapshotWorkerModule(boot: Boot): DynamicModule {
   return { module: SnapshotWorkerModule, imports: [bootModule(boot)] };

@@ -5,7 +5,7 @@ import { PutProcessor } from './put.processor.ts';
 
 /** Writes encrypted chunks to stores, and replicates snapshots between stores. It holds no key of any store. */
 @Module({ providers: [PutProcessor, CopyProcessor] })
-export class StorageWriterModule {}
+class StorageWriterModule {}
 
 export function storageWriterModule(boot: Boot): DynamicModule {
   return { module: StorageWriterModule, imports: [bootModule(boot)] };

@@ -4,7 +4,7 @@ import { MaintenanceProcessor } from './maintenance.processor.ts';
 
 /** The maintenance worker: applies retention, prunes unreferenced objects and checks stores. Its maintenance keys cannot decrypt backups. */
 @Module({ providers: [MaintenanceProcessor] })
-export class MaintenanceModule {}
+class MaintenanceModule {}
 
 export function maintenanceModule(boot: Boot): DynamicModule {
   return { module: MaintenanceModule, imports: [bootModule(boot)] };

@@ -125,7 +125,7 @@ export function readHistorySinceLatest(
  * @param damaged ids of the segments whose rows are known to be corrupt
  * @param isCurrent whether everything newer in the store is expected to belong to this timeline
  */
-export function findTimelineEnd(
+function findTimelineEnd(
   history: StoredHistory,
   timeline: Timeline,
   base: SnapshotSummary,

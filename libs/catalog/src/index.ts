@@ -6,14 +6,8 @@ export {
   type RestorePoints,
 } from './restore-point-catalog.ts';
 export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
-export { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
-export { type ChangeLogDamage } from './change-log-damage.ts';
-export {
-  findFollowerLiveness,
-  findNewestWriteAfterSnapshot,
-  type FollowerLiveness,
-  type NewestWrite,
-} from './change-log-state.ts';
+export { findDataLoss } from '@etcd-kloset/change-log';
+export { findFollowerLiveness, findNewestWriteAfterSnapshot, type NewestWrite } from './change-log-state.ts';
 export {
   type ClusterState,
   listProblemsOfUnavailableStore,
@@ -34,7 +28,7 @@ export {
   type RestorePoint,
   type TargetTime,
 } from './resolve-restore-point.ts';
-export { chooseBaseSnapshot, listRestoreRanges, rangeEndTime, type RestoreRange } from './restore-ranges.ts';
+export { chooseBaseSnapshot, listRestoreRanges, rangeEndTime } from './restore-ranges.ts';
 export { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 export { listDeletedKeys } from './deleted-keys.ts';
 export { describeMassDeletion, summarizeTimeline } from './timeline-summary.ts';

@@ -109,7 +109,7 @@ function isTakenBy(snapshot: SnapshotSummary, time: Date): boolean {
 }
 
 /** Finds the timeline on which the cluster was last seen before a time, and its state then. */
-export function findLastKnownState(
+function findLastKnownState(
   { summary, isLatest }: Pick<NamedSnapshot, 'summary' | 'isLatest'>,
   { timelines }: StoredHistory,
   time: Date,

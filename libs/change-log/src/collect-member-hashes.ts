@@ -5,7 +5,7 @@ import { type RecordedHash } from '@etcd-kloset/kloset';
 export const DEFAULT_HASH_INTERVAL_MS = 60 * 60_000;
 
 /** Since 3.5.5, etcd keeps the hashes of its last compactions, and returns them from memory. */
-export function keepsCompactionHashes(version: string): boolean {
+function keepsCompactionHashes(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = version.split('.').map((part) => Number.parseInt(part, 10));
   return major > 3 || minor > 5 || (minor === 5 && patch >= 5);
 }

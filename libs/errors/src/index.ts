@@ -12,7 +12,7 @@ export {
 export { normalizePem } from './normalize-pem.ts';
 export { printable } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';
-export type { CommandName, CommandOptions } from './commands/command-options.ts';
+export type { CommandOptions } from './commands/command-options.ts';
 export { shellCommand } from './commands/shell-command.ts';
 export { PROGRAM, suggestCommand } from './commands/suggest-command.ts';
 export { formatBytes, formatCount, formatTime, plural } from './format/numbers-and-times.ts';

@@ -5,12 +5,12 @@
 
 export { findApiServerPod } from './kube-apiserver-settings.ts';
 export { HostError } from './errors.ts';
-export { type EtcdContainer, findEtcdContainer } from './etcd-container.ts';
+export { findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
 export { findApiServer, detectEtcdMember } from './detect-etcd-member.ts';
 export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder } from './host-files.ts';
 export { type HostKind, type HostMember, type HostTls } from './host-member.ts';
-export { type KubeCredentials, readKubeconfig } from './kubeconfig.ts';
+export { readKubeconfig } from './kubeconfig.ts';
 export {
   findProcessesStartedFrom,
   describeProcessesStartedFrom,

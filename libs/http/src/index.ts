@@ -1,6 +1,6 @@
 /** Outbound HTTP with the system's CAs and proxies. */
 
-export { HttpClient, type HttpClientOptions, type HttpRequest, readBody } from './http-client.ts';
+export { HttpClient, readBody } from './http-client.ts';
 export { HttpError, type HttpErrorCode } from './http-error.ts';
 export { outboundFetch } from './outbound-fetch.ts';
 export { type PostedAnswer, type PostLimits, type PostOptions, postOnce } from './post-once.ts';

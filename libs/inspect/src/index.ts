@@ -29,14 +29,12 @@ export {
 } from './keys/key-text.ts';
 export {
   toKeyBounds,
-  type DeletedKey,
   firstKeyWithPrefix,
   type KeyEntry,
   type KeyRange,
   type KeyVersion,
   type KeyView,
   latin1,
-  type ValueCallback,
 } from './keys/key-view.ts';
 export { type ListingItem, listFolder } from './keys/folder-listing.ts';
 export {

@@ -7,9 +7,6 @@ export * from './index.ts';
 // The full key table takes the place of the published subset.
 export { keys } from './redis/key-names.ts';
 export { recordArrival } from './backup/recently-stored-snapshots.ts';
-export { type ReportedChunk } from './backup/chunk-job.ts';
-export { deriveEventId } from './events/cloud-event.ts';
-export { wasCommitEmitted } from './events/emit-event.ts';
 export { addUniqueJob } from './queues/unique-jobs.ts';
 export { failureToError, readJobFailure, readChildFailure, deleteChildResults } from './queues/child-jobs.ts';
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';
@@ -18,7 +15,6 @@ export { findRetriedFailures, findUnrunDrill, findUnservedQueues } from './queue
 export { toRedisError, unwrapReplies } from './redis/redis-errors.ts';
 export { hasLiveFollower } from './stores/follower-assignment.ts';
 export { countStoredChunks } from './staging/staging.ts';
-export { type NumberedChunk } from './staging/watch-stored-chunks.ts';
 export { recordDailySizes } from './stores/daily-sizes.ts';
 export {
   findForgottenSnapshots,
@@ -30,6 +26,6 @@ export {
   recordFollowerPosition,
   recordRun,
 } from './stores/last-runs.ts';
-export { maintenanceJobSchema, type MaintenanceJob } from './stores/store-jobs.ts';
+export { type MaintenanceJob } from './stores/store-jobs.ts';
 export { massDeletionSchema } from './events/event-types.ts';
 export { recordMassDeletion } from './stores/last-runs.ts';

@@ -183,7 +183,6 @@ export { SegmentWriter } from './change-log/segment-writer.ts';
 export { chooseConfirmedPoint, LEASE_LOOKBACK_MS } from './readers/confirm-restore-point.ts';
 export { withReadMemo, withRestoreMemo } from './readers/reader-handles.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
-export { readHeadersOfObject } from './change-log/object-headers.ts';
 export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
 export {
   listClustersWithChangeLog,
@@ -204,14 +203,8 @@ export {
   SKEW_MS,
 } from './change-log/segment-header-summaries.ts';
 export { planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
+export { findHoles, formatRevisionSpan, spanOfSnapshot } from './change-log/change-log-holes.ts';
 export {
-  type ChangeLogHole,
-  findHoles,
-  formatRevisionSpan,
-  spanOfSnapshot,
-} from './change-log/change-log-holes.ts';
-export {
-  type Agreement,
   type Checkpoint,
   type Checkpoints,
   checkpointsMatch,
@@ -246,7 +239,6 @@ export {
   decodeWriteTimes,
   encodeWriteTimes,
   keepLastPerInterval,
-  lastReceivedMs,
   type WriteTime,
 } from './change-log/write-times.ts';
 export { readSegment, readSegmentRows, readRowsOfSegments } from './change-log/segment-rows.ts';
@@ -295,7 +287,6 @@ export { suggestClusters, requireCluster } from './cluster/require-cluster.ts';
 export {
   findSnapshot,
   readForgottenIds,
-  readIncompleteIds,
   findLatestIntact,
   findLatestSnapshot,
   type LatestOfCluster,

@@ -4,7 +4,7 @@
  */
 
 export { combineCrc32c, crc32c } from './crc32c.ts';
-export { MvccError, type MvccErrorCode } from './errors.ts';
+export { MvccError } from './errors.ts';
 export { hashKV, hashKVInSteps, findNewestLiveRows, type PositionSet } from './hash-kv.ts';
 export { createKeyHasher, type KeyHasher, KeyMap } from './key-hash.ts';
 export {

@@ -24,7 +24,6 @@ export {
   type WebhookConfig,
 } from './config/configuration.ts';
 export {
-  type ClusterDefinitionInput,
   clusterDefinitionSchema,
   type ClusterRequest,
   clusterRequestSchema,
@@ -52,7 +51,7 @@ export { type ConfigurationInput } from './config/schema/file-schema.ts';
 export { WEBHOOK_FORMATS } from './config/schema/webhooks-schema.ts';
 export { PlatformError, type PlatformErrorCode, WIDER_KEY_NEEDED } from './errors.ts';
 export { createHealthRegistry, type HealthReport } from './health/health-registry.ts';
-export { type OpsServer, startOpsServer, toListenOptions } from './health/ops-server.ts';
+export { startOpsServer, toListenOptions } from './health/ops-server.ts';
 export { createLogger, type Logger, createNestLogger, withLogFields } from './logs/logger.ts';
 export {
   findChannelSettings,
@@ -91,7 +90,7 @@ export { reloadOnChange } from './service/reload-configuration.ts';
 export { startService, combineModules } from './service/start-service.ts';
 export { logStartup } from './service/startup-checks.ts';
 export { configuredStorageOptions } from './stores/configured-storage.ts';
-export { type FullStore, FullStores, probeWrite } from './stores/full-stores.ts';
+export { FullStores, probeWrite } from './stores/full-stores.ts';
 export { type StoreOperation } from './stores/observed-storage.ts';
 export { storeHangsError } from './stores/pooled-store.ts';
 export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';

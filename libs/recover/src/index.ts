@@ -2,8 +2,7 @@
 
 export { type Check, formatChecks, hasFailed } from './check-result.ts';
 export { recover } from './engine/recover.ts';
-export type { OwnerStore, RecoverOptions, RecoverReport, RecoverRequest } from './engine/session.ts';
-export { RecoverError } from './errors.ts';
+export type { OwnerStore } from './engine/session.ts';
 export type { HostContext } from './host-context.ts';
 export { PROGRAM_BYTES, RESERVED_BYTES } from './host-folders.ts';
 export { isConnectionSettingsError } from './host/check-member.ts';

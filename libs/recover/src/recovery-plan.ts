@@ -54,7 +54,7 @@ export interface PlanChoices {
   readonly request?: RequestedPoint | undefined;
 }
 
-export interface RequestedPoint {
+interface RequestedPoint {
   /** `latest`, a snapshot id, or a prefix of one. */
   readonly reference: string;
   readonly revision?: number | undefined;

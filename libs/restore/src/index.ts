@@ -77,7 +77,6 @@ export { type Handover, buildDistributionProcedure } from './instructions/distri
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
 export { describeStore } from './instructions/describe-store.ts';
 export { formatRecoverySheet } from './instructions/recovery-sheet.ts';
-export { buildRestoreRunManifest } from './instructions/restore-run-manifest.ts';
 export {
   type RestorePointChoice,
   restorePointArguments,

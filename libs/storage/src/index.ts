@@ -31,7 +31,6 @@ export { recogniseOtherToolAddress } from './other-tool-addresses.ts';
 export { homeFolder } from './home-folder.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
 export {
-  createRetryRunner,
   type RetriedFailure,
   type RetryPolicy,
   wrapStorage,

@@ -1,29 +1,19 @@
 /** Test support: real servers (etcd, Redis, S3, SFTP, Azurite), fault injection, and Kubernetes-like data. */
 
-export { type EtcdUser, READER, ROOT } from './etcd/authentication.ts';
+export { READER, ROOT } from './etcd/authentication.ts';
 export { AzuriteServer } from './azure/azurite-server.ts';
 export { type CertificateFiles, type Certificates, makeCertificates } from './etcd/certificates.ts';
 export {
   type Bytes,
-  type DeleteOperation,
   EtcdClient,
   isEtcdUnavailable,
   type EtcdClientOptions,
   type HashKV,
   type KeyValue,
-  type MemberStatus,
-  type PutOperation,
-  type RangeQuery,
-  type RangeResult,
   type WriteOperation,
 } from './etcd/etcd-client.ts';
-export {
-  type ClientOptions,
-  EtcdCluster,
-  type EtcdClusterOptions,
-  type EtcdctlOptions,
-} from './etcd/etcd-cluster.ts';
-export { EtcdMember, type Readiness, withoutEtcdVariables } from './etcd/etcd-member.ts';
+export { EtcdCluster, type EtcdClusterOptions } from './etcd/etcd-cluster.ts';
+export { EtcdMember, withoutEtcdVariables } from './etcd/etcd-member.ts';
 export { RestoredEtcd } from './etcd/restored-etcd.ts';
 export {
   type HttpRequestInfo,
@@ -36,8 +26,7 @@ export {
 } from './faults/http-faults.ts';
 export { ForwardProxy } from './faults/forward-proxy.ts';
 export { Tinyproxy } from './faults/tinyproxy.ts';
-export { type LinkSpeed } from './faults/delay-line.ts';
-export { type Cut, TcpProxy } from './faults/tcp-proxy.ts';
+export { TcpProxy } from './faults/tcp-proxy.ts';
 export { freePorts } from './free-ports.ts';
 export { runWithMemoryLimit } from './run-with-memory-limit.ts';
 export { temporaryFolder } from './temporary-folder.ts';
@@ -54,15 +43,15 @@ export { MotoServer } from './s3/moto-server.ts';
 export { ServerProcess } from './server-process.ts';
 export { VersityServer } from './s3/versity-server.ts';
 export { SshServer } from './ssh/ssh-server.ts';
-export { CommandFailedError, run, type RunOptions, type RunResult } from './run.ts';
+export { CommandFailedError, run, type RunResult } from './run.ts';
 export { resolveTestProgram } from './test-programs.ts';
 export { sharedFixture } from './shared-fixture.ts';
 export { DISK_TMPDIR } from './disk-tmpdir.ts';
 export { mountSmallDisk, type SmallDisk } from './small-disk.ts';
 export { buildOnce, cacheFolder } from './tools/cache-folder.ts';
 export { describeWith } from './tools/describe-with.ts';
-export { findProgram, needs, type Prerequisite } from './tools/needs.ts';
-export { type ProvidedTool, provideTool, type ProgressLogger } from './tools/provide-tool.ts';
+export { needs, type Prerequisite } from './tools/needs.ts';
+export { provideTool } from './tools/provide-tool.ts';
 export {
   ETCD_VERSIONS,
   type EtcdTools,
@@ -87,19 +76,11 @@ export {
   requireVersitygw,
   testedEtcdVersions,
 } from './tools/require-tools.ts';
-export { TOOLS, type ToolName } from './tools/tool-table.ts';
 export { ToolUnavailableError } from './tools/tool-unavailable.ts';
 export { churnKubeHour, type ChurnReport } from './kube/churn-kube.ts';
-export { fillKube, type FillKubeOptions } from './kube/fill-kube.ts';
+export { fillKube } from './kube/fill-kube.ts';
 export { type KubeState } from './kube/kube-state.ts';
-export { ENCRYPTED_PREFIX } from './kube/render.ts';
 export { CHART, helmTemplate, HELM_METADATA, toManifestNames } from './kube/helm-template.ts';
-export { KubeApiserver, type KubeApiserverOptions, type KubeEncryption } from './kube/kube-apiserver.ts';
-export {
-  type ApiList,
-  type ApiObject,
-  KubeApiError,
-  KubeClient,
-  type WatchEvent,
-} from './kube/kube-client.ts';
+export { KubeApiserver, type KubeApiserverOptions } from './kube/kube-apiserver.ts';
+export { type ApiObject, KubeClient } from './kube/kube-client.ts';
 export { type CommandResult, runInProcess } from './run-in-process.ts';

@@ -1,12 +1,6 @@
-export {
-  type ConcurrencyLimits,
-  createLimiter,
-  forEachConcurrently,
-  mapConcurrently,
-  mapInOrder,
-} from './concurrency.ts';
+export { createLimiter, forEachConcurrently, mapConcurrently, mapInOrder } from './concurrency.ts';
 export { parseDuration, parseFutureTime, parsePastTime, parseTargetTime } from './parse-time.ts';
-export { type PollOptions, type PollTimeout, pollUntil, type Probe } from './poll-until.ts';
+export { pollUntil } from './poll-until.ts';
 export { type Release, Semaphore } from './semaphore.ts';
 export { unlessAborted, withTimeout, withTimeoutOr } from './timeouts.ts';
 export { formatDuration } from './format-duration.ts';

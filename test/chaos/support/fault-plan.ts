@@ -1,7 +1,6 @@
 import { type Random } from '../../e2e/support/random.ts';
 
-export const HOWS = ['kill', 'pause', 'drop', 'blackhole'] as const;
-export type How = (typeof HOWS)[number];
+type How = 'kill' | 'pause' | 'drop' | 'blackhole';
 
 /** One injected fault. */
 export interface Fault {

@@ -2,7 +2,7 @@ import { parser } from '@prometheus-io/lezer-promql';
 import { METRICS } from '@etcd-kloset/platform';
 
 /** A metric that an expression selects, with the labels that it filters by. */
-export interface Selected {
+interface Selected {
   readonly metric: string;
   readonly labels: readonly string[];
 }

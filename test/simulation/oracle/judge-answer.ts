@@ -10,7 +10,7 @@ import { type StoreFacts } from './store-facts.ts';
 /** A write may reach the follower this long after it was made, and a snapshot may include a write this long after its time. */
 const PRECISION_MS = 1000;
 
-export const SNAPSHOT_OBJECTS = /\/(chunks|tables|snapshots)\//;
+const SNAPSHOT_OBJECTS = /\/(chunks|tables|snapshots)\//;
 
 interface Expectation {
   /** Whether a state is the right answer. */

@@ -39,6 +39,7 @@ export function clearCachedResults(): void {
   identities.clear();
 }
 
+/** @public Only the rewritten sources import this function, and knip cannot see them. */
 export function cacheResults(compute: (...values: unknown[]) => unknown): typeof compute {
   return (...values) => {
     const key = JSON.stringify([compute.name, toKey(values)]);

@@ -94,7 +94,7 @@ export class AuthService {
 const WRONG_KEY = 'Unknown API key.';
 const NO_KEY = 'The request has no API key.';
 
-export function unauthenticatedError(message = NO_KEY): PlatformError {
+function unauthenticatedError(message = NO_KEY): PlatformError {
   return new PlatformError('auth.unauthenticated', message, {
     advice: 'Send the header "Authorization: Bearer <API key>". In a browser, sign in.',
   });

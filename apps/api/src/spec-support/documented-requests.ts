@@ -2,7 +2,7 @@ import { openApiDocument } from '../contract/openapi.ts';
 import { type OperationId } from './call.ts';
 import { type ParameterSchema, listTestValues } from './parameter-values.ts';
 
-export interface Parameter {
+interface Parameter {
   readonly name: string;
   readonly in: 'path' | 'query' | 'header';
   readonly required?: boolean;

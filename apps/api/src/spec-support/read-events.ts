@@ -1,5 +1,5 @@
 /** A parsed server-sent event. */
-export interface SentEvent {
+interface SentEvent {
   readonly id: string | undefined;
   readonly event: string;
   readonly data: unknown;

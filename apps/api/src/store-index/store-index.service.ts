@@ -305,7 +305,7 @@ function emptyStoreState(name: string): StoreState {
 }
 
 /** The parts of an error that are safe to return to callers. */
-export function toPublicError(error: unknown): { code: string; message: string; advice?: string } {
+function toPublicError(error: unknown): { code: string; message: string; advice?: string } {
   if (!isKlosetError(error))
     return { code: 'service.failed', message: 'Internal server error. See the API log.' };
   const { code, advice } = error;

@@ -89,7 +89,7 @@ function buildCommonImportOptions({ options, report, signal }: ImportInvocation)
  * Imports the snapshots in a folder. Each file is reported as it is processed, and the result lists all of
  * them.
  */
-export async function importFromFolder(folder: string, invocation: ImportInvocation): Promise<ExitCode> {
+async function importFromFolder(folder: string, invocation: ImportInvocation): Promise<ExitCode> {
   const { options, report } = invocation;
   if (options.time !== undefined) {
     throw new UsageError(

@@ -96,7 +96,7 @@ function lockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
 }
 
 /** Whether all records are readable and every object that they need exists. */
-export function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSurvey): boolean {
+function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSurvey): boolean {
   return missing.count === 0 && unreadable.count === 0;
 }
 

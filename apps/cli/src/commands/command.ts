@@ -12,7 +12,7 @@ export interface Argument {
   readonly completes: Completion;
 }
 
-export interface Example {
+interface Example {
   readonly what: string;
   /** The command line, without the program name. */
   readonly line: string;

@@ -11,7 +11,7 @@ export interface JsonShape {
   values?: JsonShape;
 }
 
-export interface JsonField {
+interface JsonField {
   readonly shape: JsonShape;
   isOptional: boolean;
 }

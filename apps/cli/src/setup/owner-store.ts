@@ -96,7 +96,7 @@ export function withOwnerStore<Result>(
 }
 
 /** The files of the owner key. Without a key option, that is `identity.txt` in the current folder. */
-export function listOwnerKeyFiles({ options }: Session): GivenOwnerKeys {
+function listOwnerKeyFiles({ options }: Session): GivenOwnerKeys {
   const isGiven = options.identityFile.length + options.passphraseFile.length > 0;
   return { ...options, identityFile: isGiven ? options.identityFile : [DEFAULT_KEY_FILE] };
 }

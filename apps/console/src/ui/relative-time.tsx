@@ -18,7 +18,7 @@ let timer: ReturnType<typeof setInterval> | undefined;
 let lastReading = 0;
 
 /** Returns the current time, and renders the component again every ten seconds. */
-export function useNow(): number {
+function useNow(): number {
   return useSyncExternalStore(subscribe, readClock);
 }
 

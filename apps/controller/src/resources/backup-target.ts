@@ -8,7 +8,7 @@ export interface SecretEntry {
 }
 
 /** A Secret in the BackupTarget's namespace that is attached to each backup. */
-export interface AttachedSecret {
+interface AttachedSecret {
   readonly secretName: string;
   /** If true, backups continue when the Secret does not exist. */
   readonly optional?: boolean;

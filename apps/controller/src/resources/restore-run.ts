@@ -82,14 +82,14 @@ export interface MemberPlan {
   readonly claimSpec: ClaimSpec;
 }
 
-export interface VolumesPlan {
+interface VolumesPlan {
   readonly statefulSet: Scalable;
   readonly uid: string;
   readonly generation: number;
   readonly members: readonly MemberPlan[];
 }
 
-export interface TenantPlan {
+interface TenantPlan {
   readonly prefix: string;
   /** The registered cluster that is backed up before the first write. */
   readonly cluster: string;

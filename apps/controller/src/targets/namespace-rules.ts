@@ -36,6 +36,6 @@ export function findRule(rules: readonly Rule[], location: ResourceLocation): Ru
  * In the pattern, `*` matches any characters. The rest needs no escaping, because it may only contain
  * characters of a namespace name.
  */
-export function matchesGlob(name: string, pattern: string): boolean {
+function matchesGlob(name: string, pattern: string): boolean {
   return new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(name);
 }

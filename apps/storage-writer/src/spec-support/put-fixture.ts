@@ -17,7 +17,7 @@ import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { RedisServer } from '@etcd-kloset/testing';
 import { type PutContext } from '../put-chunk.ts';
 
-export const MIB = 1024 * 1024;
+const MIB = 1024 * 1024;
 
 /** A test fixture with a real Redis, a real store and the context of a storage writer. */
 export class PutFixture {

@@ -5,7 +5,6 @@ export {
   assessHealth,
   getRpoState,
   hasProblem,
-  type Health,
   HEALTH_STATUSES,
   isAwaitingFirstBackup,
   isFailure,

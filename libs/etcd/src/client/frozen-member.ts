@@ -18,7 +18,7 @@ const GRACE_MS = 500;
 const SINGLE_VOTER_MS = 60_000;
 
 /** Resolves to whether a member has answered. */
-export type Probe = () => Promise<boolean>;
+type Probe = () => Promise<boolean>;
 
 export interface MemberProbes {
   readonly watched: Probe;

@@ -80,7 +80,7 @@ spec:
 `;
 
 /** Returns the manifest of kube-scheduler or kube-controller-manager. */
-export function controlPlaneManifest(name: string): string {
+function controlPlaneManifest(name: string): string {
   return `apiVersion: v1
 kind: Pod
 metadata:

@@ -1,7 +1,7 @@
 const TLS = '/etc/kubernetes/static-pod-certs';
 
 /** The relevant parts of OpenShift's etcd manifest: a script that takes most settings from variables. */
-export const OPENSHIFT_ETCD = `apiVersion: v1
+const OPENSHIFT_ETCD = `apiVersion: v1
 kind: Pod
 metadata:
   name: etcd

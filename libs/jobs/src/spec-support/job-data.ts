@@ -16,7 +16,7 @@ export function sampleBackupJob(more: Partial<BackupJob> = {}): BackupJob {
   };
 }
 
-export function sampleChunkRef(more: Partial<ChunkRef> = {}): ChunkRef {
+function sampleChunkRef(more: Partial<ChunkRef> = {}): ChunkRef {
   return { backup: randomUUID(), attempt: randomUUID(), sequence: 0, ...more };
 }
 

@@ -63,7 +63,7 @@ const SUFFIX_STEP = 0x9e3779b9;
  *
  * @param isLast whether the series has no later batch
  */
-export function rollUpSuffix({ series, number }: Batch, isLast: boolean): string {
+function rollUpSuffix({ series, number }: Batch, isLast: boolean): string {
   const suffix = Number.parseInt(suffixOfId(series), 16) + (2 * number + (isLast ? 2 : 1)) * SUFFIX_STEP;
   return (suffix % 2 ** 32).toString(16).padStart(8, '0');
 }

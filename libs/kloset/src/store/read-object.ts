@@ -157,7 +157,7 @@ export async function getObject(
 }
 
 /** Whether `getObject` failed because the object exceeds `maxBytes`. */
-export function isTooLarge(error: unknown): boolean {
+function isTooLarge(error: unknown): boolean {
   const { cause } = error as { readonly cause?: unknown };
   return cause instanceof StorageError && cause.code === 'storage.too-large';
 }

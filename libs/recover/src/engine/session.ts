@@ -36,7 +36,7 @@ export interface RecoverOptions extends MemberOptions {
   readonly json: boolean | undefined;
 }
 
-export interface RecoverReport {
+interface RecoverReport {
   readonly note: (sentence: string) => void;
   readonly warn: (sentence: string) => void;
   /** Prints text that the operator must read before confirming. */

@@ -42,7 +42,7 @@ export function readJoinState({ root }: HostFiles): JoinState | undefined {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as JoinState) : undefined;
 }
 
-export async function writeJoinState(files: HostFiles, state: JoinState): Promise<JoinState> {
+async function writeJoinState(files: HostFiles, state: JoinState): Promise<JoinState> {
   await writeStateFile(files, STATE_FILE, `${JSON.stringify(state, undefined, 2)}\n`);
   return state;
 }

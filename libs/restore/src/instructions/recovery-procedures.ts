@@ -23,7 +23,7 @@ interface RecoveryHost {
   readonly peerUrls: readonly string[];
 }
 
-export interface RecoveryStep {
+interface RecoveryStep {
   readonly title: string;
   /** `first` is the host that is restored, and `elsewhere` is the administrator's workstation. */
   readonly on: HandoverStep['on'];

@@ -14,7 +14,7 @@ interface RestoreRunFields extends Pick<RestorePointChoice, 'revision' | 'time'>
 }
 
 /** Builds the YAML manifest of a RestoreRun that restores the volumes of a StatefulSet. */
-export function buildRestoreRunManifest(fields: RestoreRunFields): string {
+function buildRestoreRunManifest(fields: RestoreRunFields): string {
   const { name, namespace, cluster, store, snapshot, statefulSet, revision, time } = fields;
   const position = time === undefined ? { revision } : { time: time === 'now' ? time : time.toISOString() };
   return [

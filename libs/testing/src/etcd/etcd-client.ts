@@ -9,14 +9,14 @@ import {
 
 export type Bytes = string | Uint8Array;
 
-export interface PutOperation {
+interface PutOperation {
   readonly key: Bytes;
   readonly value: Bytes;
   readonly lease?: bigint;
 }
 
 /** As in etcd, `rangeEnd` is exclusive. */
-export interface DeleteOperation {
+interface DeleteOperation {
   readonly delete: Bytes;
   readonly rangeEnd?: Bytes;
 }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { type Reaper } from '../reaper.ts';
 import { ServerProcess } from '../server-process.ts';
 
-export interface MemberPorts {
+interface MemberPorts {
   readonly client: number;
   readonly peer: number;
   readonly metrics: number;

@@ -25,7 +25,7 @@ export interface KubeApiserverOptions {
 }
 
 /** The encryption at rest for Secrets. */
-export interface KubeEncryption {
+interface KubeEncryption {
   readonly provider: 'aescbc' | 'secretbox';
   /** 32 bytes in Base64. */
   readonly secret: string;

@@ -35,7 +35,7 @@ interface ApiStatus {
   readonly message?: string;
 }
 
-export class KubeApiError extends Error {
+class KubeApiError extends Error {
   /** The HTTP status, such as 410 if the revision that a watch requests has been compacted. */
   readonly code: number;
 

@@ -1,6 +1,6 @@
 import { mapField, type Message, varintField, textField, repeatedField } from './protobuf.ts';
 
-export interface Owner {
+interface Owner {
   readonly apiVersion: string;
   readonly kind: string;
   readonly name: string;

@@ -60,7 +60,7 @@ export async function makeTemplate(folder: string, etcd: EtcdCluster, redisUrl: 
 }
 
 /** What a command changed: the number of files that it added to or removed from each folder. */
-export type Changes = Readonly<Record<string, number>>;
+type Changes = Readonly<Record<string, number>>;
 
 /** A command that has run, and what it changed. */
 export interface Outcome extends CommandResult {

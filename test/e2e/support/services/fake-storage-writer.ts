@@ -14,7 +14,7 @@ import { type TestSystem } from './test-system.ts';
 const MIB = 1024 * 1024;
 
 /** A stored chunk, as its job describes it. */
-export type PutChunk = Pick<PutJob, 'chunk'> & StoredChunk;
+type PutChunk = Pick<PutJob, 'chunk'> & StoredChunk;
 
 export interface FakeStorageWriterOptions {
   /** The number of chunks to store before `tell` is called. */

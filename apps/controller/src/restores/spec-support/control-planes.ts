@@ -14,7 +14,7 @@ const KAMAJI = '/apis/kamaji.clastix.io/v1alpha1';
 export const tenantPath = (name: string): string =>
   namespacedPath(KAMAJI, 'tenantcontrolplanes', 'tenants', name);
 
-export const fromField = (name: string, fieldPath: string): NonNullable<Container['env']>[number] => ({
+const fromField = (name: string, fieldPath: string): NonNullable<Container['env']>[number] => ({
   name,
   valueFrom: { fieldRef: { fieldPath } },
 });

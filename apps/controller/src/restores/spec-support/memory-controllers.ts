@@ -12,7 +12,7 @@ import {
 } from '../../kube/workloads.ts';
 import { type MemoryKube } from './memory-kube.ts';
 
-export interface JobWithTemplate extends Job {
+interface JobWithTemplate extends Job {
   readonly spec: Pick<Workload['spec'], 'template'>;
 }
 

@@ -8,7 +8,7 @@ import { advanceBackupRun, toFailedStatus } from '../../runs/advance-run.ts';
 import { chooseUsers, requireAcceptedUsers, TURN_OFF_ADVICE } from '../choose-users.ts';
 import { done, measureStepMs, type Step, type StepContext, waiting, warned } from './step.ts';
 
-export const PIN_DAYS = 30;
+const PIN_DAYS = 30;
 /** How long a run waits for the backup services to react. The old volumes protect it without them. */
 const WAIT_MS = 60_000;
 /** While the clients are stopped, the pin is only queued. */

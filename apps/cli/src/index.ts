@@ -1,1 +1,0 @@
-export { runCommandLine, type Host } from './run.ts';

@@ -1,1 +1,0 @@
-export { runAllServices } from './run.ts';
