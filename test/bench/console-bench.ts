@@ -8,7 +8,6 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   clusterByName,
   generateIdentity,
@@ -22,6 +21,7 @@ import { newApiKey } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { type BrowserContext } from 'playwright-core';
 import { freePorts, requireChromium, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { openBrowser, signIn, openConsole } from '../console/support/browser.ts';
 import { median } from './measured-run.ts';
 import { numberOption, printMeasurement } from './report.ts';
@@ -101,7 +101,7 @@ async function bench(): Promise<void> {
   const ended = once(child, 'exit');
   const browser = await openBrowser(chromium);
   try {
-    while (!(await storeHas('scannedAt', address, token))) await sleep(500);
+    await pollUntil(() => storeHas('scannedAt', address, token), { intervalMs: 500 });
     const visitor = await openConsole(browser, address);
     await signIn(visitor.page, token);
     const storageState = await visitor.page.context().storageState();
@@ -123,7 +123,7 @@ async function bench(): Promise<void> {
         'first view while the API computes store sizes, in seconds',
         (await measureViewSeconds(''))[0],
       );
-    while (!(await storeHas('sizes', address, token))) await sleep(500);
+    await pollUntil(() => storeHas('sizes', address, token), { intervalMs: 500 });
     for (const [what, view, bar] of [
       ['first view', '', 1],
       ['cluster page', 'clusters/cluster-007', undefined],

@@ -9,6 +9,7 @@ import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lastRuns } from '@etcd-kloset/jobs';
 import { EtcdCluster, type EtcdVersion, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { measureFreezes, measureKills } from './follow-faults.ts';
 import { measureIncrementalSnapshots } from './incremental-snapshots.ts';
@@ -61,7 +62,7 @@ async function followManyClusters(): Promise<void> {
         ({ until }) => (Date.now() - Date.parse(until)) / 1000,
       );
     const begun = performance.now();
-    while ((await readFollowerLags()).length < clusters) await sleep(1000);
+    await pollUntil(async () => (await readFollowerLags()).length >= clusters, { intervalMs: 1000 });
     console.log(
       `  all begun after ${((performance.now() - begun) / 1000).toFixed(0)} s: ${formatMegabytes(follower.rss())}`,
     );

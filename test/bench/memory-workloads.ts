@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type EventType, readEvents, type RedisHandle } from '@etcd-kloset/jobs';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type ApiAddress, backupThroughApi, callApi, getJson } from '../e2e/support/services/api-calls.ts';
 
 export const CLUSTER = 'large';
@@ -41,30 +42,31 @@ export function listWorkloads(
 
   async function followAnHour(): Promise<void> {
     revision = await writeForAnHour();
-    for (;;) {
+    const isStored = async (): Promise<boolean> => {
       const { status } = await getJson<{ status: { followed?: { revision: number } } }>(
         api,
         `/v1/clusters/${CLUSTER}`,
       );
-      if ((status.followed?.revision ?? 0) >= revision) return;
-      await sleep(POLL_MS);
-    }
+      return (status.followed?.revision ?? 0) >= revision;
+    };
+    await pollUntil(isStored, { intervalMs: POLL_MS });
   }
 
   async function maintain(task: 'prune' | 'check'): Promise<void> {
     await callApi(api, 'POST', `/v1/stores/main/maintenance/${task}`);
-    for (;;) {
-      await sleep(POLL_MS);
+    await sleep(POLL_MS);
+    const isFinished = async (): Promise<boolean> => {
       const tasks = await getJson<Record<typeof task, { state: string; failed?: object; last?: object }>>(
         api,
         '/v1/stores/main/maintenance',
       );
       const { state, failed, last } = tasks[task];
-      if (state !== 'idle') continue;
+      if (state !== 'idle') return false;
       if (failed !== undefined || last === undefined)
         throw new Error(`The ${task} failed: ${JSON.stringify(failed)}`);
-      return;
-    }
+      return true;
+    };
+    await pollUntil(isFinished, { intervalMs: POLL_MS });
   }
 
   async function read(route: string, query = ''): Promise<void> {

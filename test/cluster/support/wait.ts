@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil } from '@etcd-kloset/timing';
 
 /** A guard against hanging on a busy machine, not a measure. */
 const TIMEOUT_MS = 600_000;
@@ -9,16 +9,20 @@ export async function waitFor<T>(
   attempt: () => Promise<T | false>,
   intervalMs = 1000,
 ): Promise<T> {
-  for (const until = Date.now() + TIMEOUT_MS; ;) {
-    let cause: unknown;
+  let cause: unknown;
+  const probe = async (): Promise<{ result: T } | false> => {
+    cause = undefined;
     try {
       const result = await attempt();
-      if (result !== false) return result;
+      // The wrapper lets `undefined` count as a result.
+      return result !== false && { result };
     } catch (error) {
       cause = error;
+      return false;
     }
-    if (Date.now() > until)
-      throw new Error(`Timed out waiting for ${what}. ${cause instanceof Error ? cause.message : ''}`);
-    await sleep(intervalMs);
-  }
+  };
+  const onTimeout = (): never => {
+    throw new Error(`Timed out waiting for ${what}. ${cause instanceof Error ? cause.message : ''}`);
+  };
+  return (await pollUntil(probe, { intervalMs, timeoutMs: TIMEOUT_MS, onTimeout })).result;
 }

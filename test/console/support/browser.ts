@@ -1,5 +1,6 @@
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { pollUntil } from '@etcd-kloset/timing';
 
 /** One browser profile with the console open. */
 export interface Visitor {
@@ -52,7 +53,9 @@ export async function signIn(page: Page, key: string): Promise<void> {
 export async function goTo(page: Page, view: string): Promise<void> {
   await page.goto(`./#/${view}`);
   await page.getByRole('heading', { level: 1 }).first().waitFor();
-  while ((await page.getByRole('status', { name: 'Loading' }).count()) > 0) await page.waitForTimeout(50);
+  await pollUntil(async () => (await page.getByRole('status', { name: 'Loading' }).count()) === 0, {
+    intervalMs: 50,
+  });
 }
 
 /** Lists the violations of axe's rules, and reports a page that is wider than the window. */

@@ -1,4 +1,5 @@
 import { type z } from 'zod';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Problem } from '../contract/problems.ts';
 import { OPERATIONS } from '../contract/route-table.ts';
 import { assertMatchesContract } from './contract-check.ts';
@@ -63,11 +64,11 @@ export async function until<Result>(
   look: () => Promise<Result> | Result,
   holds: (result: Result) => boolean,
 ): Promise<Result> {
-  for (;;) {
+  const probe = async (): Promise<{ result: Result } | false> => {
     const result = await look();
-    if (holds(result)) return result;
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  }
+    return holds(result) && { result };
+  };
+  return (await pollUntil(probe, { intervalMs: 25 })).result;
 }
 
 /** Waits for the first scan of these stores. */

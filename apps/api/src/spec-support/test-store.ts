@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { cp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   clusterByName,
   encodeCredential,
@@ -17,6 +16,7 @@ import { backupCluster } from '@etcd-kloset/backup';
 import { followCluster } from '@etcd-kloset/change-log';
 import { type EtcdAuth } from '@etcd-kloset/etcd';
 import { openStorage } from '@etcd-kloset/storage';
+import { pollUntil } from '@etcd-kloset/timing';
 
 /** A store on disk, with the owner's identity and a writer's key in files beside it. */
 export interface TestStore {
@@ -97,7 +97,9 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
         inStore: (work) => work(cluster),
         backUp: () => Promise.reject(new Error('It was not backed up.')),
       });
-      while ((await Promise.race([listSegments(cluster), following]))?.length === 0) await sleep(50);
+      await pollUntil(async () => (await Promise.race([listSegments(cluster), following]))?.length !== 0, {
+        intervalMs: 50,
+      });
       stop.abort();
       await following;
       await opened.close();

@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { withTimeoutOr } from '@etcd-kloset/timing';
+import { pollUntil, withTimeoutOr } from '@etcd-kloset/timing';
 import { type EtcdClient, type RankedMember } from '@etcd-kloset/etcd';
 import { type Observer, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
@@ -26,19 +25,26 @@ export async function requireCaughtUp(
   if (atLeast === undefined || revision >= atLeast) return;
   const name = member.name === '' ? member.id : member.name;
   const end = Date.now() + CATCH_UP_MS;
-  for (let asked = 0; revision < atLeast; asked++) {
-    // The first status is slightly older than the cluster's revision, so report a lag only after a second
-    // one.
-    if (asked === 1) note?.(`member ${name} is behind: waiting for it to catch up`);
-    if (asked > 0) await sleep(POLL_MS);
-    const now = await withTimeoutOr(client.status(member), Math.max(0, end - Date.now()), () => undefined);
-    revision = now?.revision ?? revision;
-    if (now === undefined || (revision < atLeast && Date.now() > end)) {
+  let isLagReported = false;
+  const hasCaughtUp = async (): Promise<boolean> => {
+    const newStatus = await withTimeoutOr(
+      client.status(member),
+      Math.max(0, end - Date.now()),
+      () => undefined,
+    );
+    revision = newStatus?.revision ?? revision;
+    if (revision >= atLeast) return true;
+    if (newStatus === undefined || Date.now() > end) {
       throw new SnapshotOperationError(
         'backup.behind',
         `member ${name} is behind: it is at revision ${revision.toString()}, the cluster was already at ${atLeast.toString()}`,
         { advice: 'Check the disk, network and load of this member.', retryable: true },
       );
     }
-  }
+    // The first status is slightly older than the cluster's revision, so report a lag only after a second one.
+    if (!isLagReported) note?.(`member ${name} is behind: waiting for it to catch up`);
+    isLagReported = true;
+    return false;
+  };
+  await pollUntil(hasCaughtUp, { intervalMs: POLL_MS });
 }

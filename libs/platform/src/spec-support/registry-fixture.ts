@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connectRedis, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Configuration, type StoreConfig } from '../config/configuration.ts';
 import { type ClusterDefinitionInput } from '../config/definition-schema.ts';
 import { type ClusterRegistry } from '../registry/registry-types.ts';
@@ -100,5 +100,7 @@ export const listClusterVersions = async (registry: ClusterRegistry): Promise<st
 
 /** Polls, because `list` waits only briefly for unread stores. */
 export async function waitUntilListed(registry: ClusterRegistry, names: readonly string[]): Promise<void> {
-  while (!isDeepStrictEqual(await listClusterVersions(registry), names)) await sleep(10);
+  await pollUntil(async () => isDeepStrictEqual(await listClusterVersions(registry), names), {
+    intervalMs: 10,
+  });
 }

@@ -1,6 +1,6 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil } from '@etcd-kloset/timing';
 import { DISK_TMPDIR } from '../disk-tmpdir.ts';
 import { freePorts } from '../free-ports.ts';
 import { type Reaper, startReaper } from '../reaper.ts';
@@ -147,16 +147,15 @@ export class EtcdCluster {
    */
   async leader(): Promise<number | undefined> {
     const clients = await Promise.all(this.members.map((_, index) => this.client(index)));
-    const limit = Date.now() + LIMIT_MS;
-    while (Date.now() < limit) {
+    const findLeader = async (): Promise<number | undefined> => {
       for (const [index, member] of this.members.entries()) {
         if (!member.running) continue;
         const status = await clients[index]!.status();
         if (status.leader === status.memberId) return index;
       }
-      await sleep(POLL_MS);
-    }
-    return undefined;
+      return undefined;
+    };
+    return pollUntil(findLeader, { intervalMs: POLL_MS, timeoutMs: LIMIT_MS, onTimeout: () => undefined });
   }
 
   /** Adds a learner, starts it and waits until it serves clients. */
@@ -195,7 +194,7 @@ export class EtcdCluster {
   /** Waits until every member has published its name, which happens after it starts serving clients. */
   async #waitForMemberNames(): Promise<void> {
     const list = () => this.etcdctl(['member', 'list'], { member: 0 });
-    while ((await list()).stdout.includes(', unstarted, ')) await sleep(POLL_MS);
+    await pollUntil(async () => !(await list()).stdout.includes(', unstarted, '), { intervalMs: POLL_MS });
   }
 
   async #newMember(name: string): Promise<EtcdMember> {

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { newApiKey, newDefinitionKeys, type Role } from '@etcd-kloset/platform';
 import { EtcdCluster, freePorts, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { backupThroughApi, getJson } from '../services/api-calls.ts';
 import { type ServiceProcess } from '../services/service-process.ts';
 import { TestSystem } from '../services/test-system.ts';
@@ -108,10 +108,9 @@ async function fillLists(api: { readonly apiUrl: string; readonly apiKey: string
   const names = Object.keys(CLUSTERS);
   for (const name of names) await backupThroughApi(api, name);
   for (const list of ['snapshots', 'webhooks/dead-letters']) {
-    for (;;) {
-      const { items } = await getJson<{ items: unknown[] }>(api, `/v1/${list}`);
-      if (items.length >= names.length) break;
-      await sleep(50);
-    }
+    await pollUntil(
+      async () => (await getJson<{ items: unknown[] }>(api, `/v1/${list}`)).items.length >= names.length,
+      { intervalMs: 50 },
+    );
   }
 }
