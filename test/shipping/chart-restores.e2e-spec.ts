@@ -50,7 +50,7 @@ await describeWith(
       expect(await render(null)).toEqual(off);
     });
 
-    it('need the controller', async () => {
+    it('fail to render unless the controller is enabled', async () => {
       await expect(render({ enabled: true }, false)).rejects.toThrow('needs controller.enabled');
     });
 

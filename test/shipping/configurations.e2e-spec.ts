@@ -122,7 +122,7 @@ await describeWith(buildKustomizations(), 'the configuration for Kubernetes', (k
 });
 
 describe('the configuration for compose', () => {
-  it('is valid', () => {
+  it('loads with the demo cluster and one API key', () => {
     const { clusters, api } = load(text('docker/compose/etcd-kloset.yaml'));
     expect(Object.keys(clusters)).toEqual(['demo']);
     expect(api.keys).toHaveLength(1);

@@ -127,7 +127,7 @@ describe('the Dockerfile', () => {
 describe('the build context', () => {
   const context = buildContext();
 
-  it('is small', () => {
+  it('is smaller than 10 MB', () => {
     const bytes = context.reduce((sum, file) => sum + statSync(inRepository(file)).size, 0);
     expect(bytes).toBeLessThan(10_000_000);
   });

@@ -96,7 +96,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     [{ prefix: '/c/' }, 404, 'look.no-such-key'],
     [{ revision: 99 }, 409, 'moment.ahead'],
     [{ revision: 4, time: 'now' }, 400, 'http.bad-parameter'],
-  ] as const)('refuse to plan %j', async (query, status, code) => {
+  ] as const)('refuse to plan %j, with status %i and the code %s', async (query, status, code) => {
     expect((await call(api, 'readRestorePlan', status, plan(query))).body.code).toBe(code);
   });
 

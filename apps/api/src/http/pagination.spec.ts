@@ -34,7 +34,7 @@ describe('pages', () => {
   });
 
   it.each(['', 'MTIz', 'bm90IEpTT04', '%00', Buffer.from('{"a":1}').toString('base64url')])(
-    'reject the foreign cursor %j',
+    'reject the cursor %j, which the API did not issue',
     (cursor) => {
       expect(() => paginate(['a'], keyFor, { limit: 1, cursor })).toThrow(
         expect.objectContaining({ code: 'http.bad-parameter' }) as Error,

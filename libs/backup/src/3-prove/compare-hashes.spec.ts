@@ -222,7 +222,7 @@ describe('a snapshot is unverified', () => {
   });
 });
 
-describe('our decoding is wrong', () => {
+describe('a snapshot is unverified, and its decoding is reported as wrong,', () => {
   it.each<[string, MemberAnswer[], Partial<ProofBasis>]>([
     [
       'when the source member itself has a different hash',

@@ -36,7 +36,7 @@ describe('the time in the name of a snapshot file', () => {
     ['etcd-20260501.db', '2026-05-01'],
     ['etcd-31-05-2026.db', '2026-05-31'],
     ['etcd-2023-11-14-1700000000.db', '2023-11-14T22:13:20Z'],
-  ])('%s: %s', (name, time) => {
+  ])('is read from %s as %s', (name, time) => {
     expect(iso(name)).toEqual([time]);
   });
 

@@ -99,7 +99,7 @@ needs({ description: 'strace and the permission to trace', isMet: canTrace }).de
       ]);
     });
 
-    it('of reading change nothing', async () => {
+    it('of open, get, stat and list do not modify the folder', async () => {
       expect(await traceCalls('open', 'get:before', 'stat:before', 'list')).toEqual([]);
     });
 
