@@ -125,12 +125,7 @@ async function bench(): Promise<void> {
         `${rows.new} of ${rows.total} rows new, ${formatMegabytes(bytes.added)} added of ${formatMegabytes(bytes.stream)}; ${formatStageTimes(ours.document)}`,
     );
   }
-  printMeasurement('ours / etcdctl snapshot save', median(hours.map((h) => h.ours / h.save)), 1.3);
-  await measureWithDirtyPageCache(async () => {
-    await churnKubeHour(client, state);
-    const plain = await save();
-    return { save: plain.ms, ours: (await backup(store)).ms };
-  });
+  printMeasurement('ours / etcdctl snapshot save', median(hours.map((h) => h.ours / h.save)), 1.15);
   const usual = median(hours.filter((h) => !h.defragmented).map((h) => h.added));
   const moved = hours.find((h) => h.defragmented);
   if (moved !== undefined)
@@ -162,15 +157,19 @@ async function bench(): Promise<void> {
     const words = ['-c', `exec "$0" -r "$1" dump latest "$2" > "$3"`, restic, resticRepo, saved, output];
     return runAndMeasure('/bin/sh', words, resticEnv);
   };
-  const restores: { identity: number; passphrase: number; restic: number; peak: number }[] = [];
+  const restores: { identity: number; passphrase: number; restic: number; flush: number; peak: number }[] =
+    [];
   for (let i = 0; i < RESTORES; i++) {
     const byIdentity = await restore('--identity-file', identityFilePath(store));
     const theirs = await dump();
+    // Our restore flushes its file to the disk, and restic leaves that to the system.
+    const flush = await runAndMeasure('sync', [output]);
     const byPassphrase = await restore('--passphrase-file', passphrase);
     restores.push({
       identity: byIdentity.ms,
       passphrase: byPassphrase.ms,
       restic: theirs.ms,
+      flush: flush.ms,
       peak: Math.max(byIdentity.peakRss, byPassphrase.peakRss),
     });
     console.log(
@@ -178,12 +177,23 @@ async function bench(): Promise<void> {
     );
   }
   rmSync(output);
-  printMeasurement('with an identity / restic dump', median(restores.map((r) => r.identity / r.restic)), 1.2);
+  printMeasurement('with an identity / restic dump', median(restores.map((r) => r.identity / r.restic)), 1);
+  printMeasurement(
+    'with an identity / (restic dump + sync)',
+    median(restores.map((r) => r.identity / (r.restic + r.flush))),
+    1,
+  );
   printMeasurement(
     'with a passphrase / restic dump',
     median(restores.map((r) => r.passphrase / r.restic)),
     1.6,
   );
+
+  await measureWithDirtyPageCache(async () => {
+    await churnKubeHour(client, state);
+    const plain = await save();
+    return { save: plain.ms, ours: (await backup(store)).ms };
+  });
 
   console.log('\n## Peak memory');
   const peak = Math.max(
