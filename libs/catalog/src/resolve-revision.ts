@@ -1,5 +1,10 @@
 /* Resolves `latest --revision N`. After a rollback, one number stands for different data, and `latest` means the current timeline. */
-import { lastRevisionOf, planReplay, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
+import {
+  createReplayPlanner,
+  lastRevisionOf,
+  type SnapshotSummary,
+  type Timeline,
+} from '@etcd-kloset/kloset';
 import { isSameEtcd } from '@etcd-kloset/change-log';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
@@ -139,6 +144,7 @@ function findUnlinkedSnapshot(
   { snapshots, segments }: Timeline,
   revision: number,
 ): SnapshotSummary | undefined {
+  const planReplay = createReplayPlanner(segments);
   let reached = 0;
   for (const [index, snapshot] of snapshots.entries()) {
     const { compactRevision, etcd } = snapshot;
@@ -147,10 +153,7 @@ function findUnlinkedSnapshot(
       reached >= lastRevisionOf(snapshot) ||
       (etcd.linkedRevision ?? 0) >= reached;
     if (revision < compactRevision && revision <= reached && !isLinked) return snapshot;
-    reached = Math.max(
-      reached,
-      planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity, segments).reached,
-    );
+    reached = Math.max(reached, planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity).reached);
   }
   return undefined;
 }

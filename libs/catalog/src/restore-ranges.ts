@@ -1,4 +1,4 @@
-import { lastWriteTime, planReplay, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
+import { createReplayPlanner, lastWriteTime, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
 import { type RevisionRange, revisionRange } from '@etcd-kloset/restore';
 
 /** Consecutive revisions of one timeline, each of which can be restored. */
@@ -21,14 +21,10 @@ export function listRestoreRanges(timeline: Timeline): readonly RestoreRange[] {
 export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string>): readonly RestoreRange[] {
   const ranges: RestoreRange[] = [];
   const snapshots = timeline.snapshots.filter(({ id }) => !damaged.has(id));
+  const planReplay = createReplayPlanner(timeline.segments, damaged);
   for (const [index, snapshot] of snapshots.entries()) {
     const snapshotRange = revisionRange(snapshot);
-    const { segments, reached } = planReplay(
-      snapshot,
-      snapshots[index + 1]?.revision ?? Infinity,
-      timeline.segments,
-      damaged,
-    );
+    const { segments, reached } = planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity);
     let range: RestoreRange = {
       from: snapshotRange.from,
       to: reached,

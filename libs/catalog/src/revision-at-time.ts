@@ -127,6 +127,7 @@ function lastCertainRevisionAt(
     if (to > (best?.[0] ?? 0)) decodeWriteTimes(writeTimes, timeMs).forEach(keepIfBetter);
   for (const { revision, time, clockOffsetMs = 0 } of snapshots) {
     const takenMs = Date.parse(time) + Math.max(0, clockOffsetMs);
+    if (takenMs > timeMs) continue;
     // A snapshot can include writes that were made just after its time was read. The follower's time for them is more exact.
     const recorded = decodeWriteTimes(findSegment(segments, revision)?.writeTimes ?? '').find(
       ([each]) => each === revision,

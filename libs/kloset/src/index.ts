@@ -202,7 +202,7 @@ export {
   type SegmentOutline,
   SKEW_MS,
 } from './change-log/segment-header-summaries.ts';
-export { planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
+export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
 export { findHoles, formatRevisionSpan, spanOfSnapshot } from './change-log/change-log-holes.ts';
 export {
   type Checkpoint,

@@ -1,7 +1,7 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { readSegmentHeaders } from './segment-headers.ts';
+import { readSegmentHeadersByHour } from './segment-headers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 
 const READS_AT_ONCE = 16;
@@ -39,7 +39,7 @@ export async function findHighestRevision(
       if (result !== undefined) add(result.summary.revision, result.summary.etcd.clusterId);
     }),
   );
-  for await (const segment of readSegmentHeaders(cluster, new Date(1), signal))
-    add(segment.to, segment.etcdCluster);
+  for await (const headers of readSegmentHeadersByHour(cluster, new Date(1), signal))
+    for (const { to, etcdCluster } of headers) add(to, etcdCluster);
   return highest;
 }

@@ -10,6 +10,8 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { isObservation } from './history-evidence.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 
+type ReplayBase = Pick<SnapshotSummary, 'revision' | 'lastRowCrc' | 'encoding'>;
+
 export interface ReplayPlan {
   /** In replay order. Neighbours may overlap. */
   readonly segments: readonly SegmentOutline[];
@@ -28,20 +30,40 @@ export interface ReplayPlan {
  * @param unusable ids of corrupt segments. Another follower may have stored the same revisions.
  */
 export function planReplay(
-  base: Pick<SnapshotSummary, 'revision' | 'lastRowCrc' | 'encoding'>,
+  base: ReplayBase,
   target: number,
   candidates: readonly SegmentOutline[],
+  unusable?: ReadonlySet<string>,
+): ReplayPlan {
+  return createReplayPlanner(candidates, unusable)(base, target);
+}
+
+/** Like {@link planReplay}, for many base snapshots of one timeline. It sorts the segments only once. */
+export function createReplayPlanner(
+  candidates: readonly SegmentOutline[],
   unusable: ReadonlySet<string> = new Set(),
+): (base: ReplayBase, target: number) => ReplayPlan {
+  const retractions = candidates.filter(({ missed }) => missed !== undefined);
+  const usableSegments = candidates
+    .filter((each) => isObservation(each) && !unusable.has(each.id))
+    .sort((a, b) => a.after - b.after);
+  return (base, target) => chainSegments(base, target, usableSegments, retractions);
+}
+
+/** @param usableSegments sorted by their first revision */
+function chainSegments(
+  base: ReplayBase,
+  target: number,
+  usableSegments: readonly SegmentOutline[],
+  retractions: readonly SegmentOutline[],
 ): ReplayPlan {
   let reached = Math.max(1, base.revision);
   // An undecoded database has no rows to which changes could be added.
   if (base.encoding !== 'rows') return { segments: [], reached, gapEnd: Infinity };
   let crc = base.lastRowCrc;
-  const retraction = firstRetraction(candidates, reached);
+  const retraction = firstRetraction(retractions, reached);
   const limit = Math.min(target, retraction?.reached ?? Infinity);
-  const sorted = candidates
-    .filter((each) => isObservation(each) && each.to > reached && !unusable.has(each.id))
-    .sort((a, b) => a.after - b.after);
+  const sorted = usableSegments.filter(({ to }) => to > reached);
   const continuesChain = ({ after, before }: SegmentOutline): boolean =>
     after < reached || before === undefined || crc === undefined || before === crc;
   const segments: SegmentOutline[] = [];

@@ -1,6 +1,6 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { checksumLaterRows } from './checkpoints.ts';
-import { readSegmentHeaders, type SkippedObject } from './segment-headers.ts';
+import { readSegmentHeadersByHour, type SkippedObject } from './segment-headers.ts';
 import { type StoredSegment } from './segment.ts';
 import { lastReceivedMs, readWriteTimes } from './write-times.ts';
 
@@ -75,12 +75,13 @@ export function outlineSegment(header: StoredSegment): SegmentOutline {
 function createLaterRowCrcs(
   multiRowRevisions: readonly (readonly number[])[],
 ): SegmentOutline['laterRowCrcs'] {
-  let crcs: Map<number, number> | undefined;
+  let entries: Map<number, readonly number[]> | undefined;
   return {
-    get: (revision) =>
-      (crcs ??= new Map(multiRowRevisions.map(([main, ...rows]) => [main!, checksumLaterRows(rows)]))).get(
-        revision,
-      ),
+    get(revision) {
+      entries ??= new Map(multiRowRevisions.map((each) => [each[0]!, each]));
+      const entry = entries.get(revision);
+      return entry && checksumLaterRows(entry.slice(1));
+    },
   };
 }
 
@@ -99,8 +100,8 @@ export async function readSegmentOutlines(
   // A time in the future came from a wrong clock, and says nothing about where the segments are.
   const from = since.getTime() > Date.now() + SKEW_MS ? 1 : Math.max(1, since.getTime() - SKEW_MS);
   const outlines: SegmentOutline[] = [];
-  for await (const header of readSegmentHeaders(cluster, new Date(from), signal, onSkipped))
-    outlines.push(outlineSegment(header));
+  for await (const headers of readSegmentHeadersByHour(cluster, new Date(from), signal, onSkipped))
+    for (const header of headers) outlines.push(outlineSegment(header));
   return outlines;
 }
 

@@ -45,12 +45,12 @@ interface HeaderSource {
  *
  * @throws StorageError; the signal's reason
  */
-export async function* readSegmentHeaders(
+export async function* readSegmentHeadersByHour(
   cluster: Cluster,
   since: Date,
   signal?: AbortSignal,
   onSkipped: (object: SkippedObject) => void = () => undefined,
-): AsyncGenerator<StoredSegment> {
+): AsyncGenerator<readonly StoredSegment[]> {
   const sinceMs = since.getTime();
   // Credentials that were issued before continuous backup was set up may not list this prefix.
   const { objects: listed = [], series = [] } =
@@ -62,14 +62,30 @@ export async function* readSegmentHeaders(
   const newest = new Set(listed.slice(-NEWEST_OBJECTS_READ).map(({ id }) => id));
   const source = { readHeaders: createHeaderReader(cluster, indexes, signal, newest), series, corrupt };
   const hours = Map.groupBy(listed, ({ id }) => hourOfId(id));
-  for await (const { result } of mapInOrder(hours.values(), HOURS_AT_ONCE, (hour) =>
-    readHeadersOfHour(cluster, hour, source, signal),
-  )) {
+  const readHour = async (objects: readonly ListedSegment[]) => {
+    const read = async () => {
+      const { found, skipped } = await readHeadersOfHour(cluster, objects, source, signal);
+      return { headers: sortUniqueById(found.flatMap((each) => each.headers)), skipped };
+    };
+    if (indexes.length === 0 || corrupt.size > 0 || objects.some(({ id }) => newest.has(id))) return read();
+    // A restore passes over a week of headers several times. An hour with skipped objects is read again each time.
+    const key = `hour ${cluster.id} ${objects.map(({ id, size, modified }) => `${id} ${size} ${+modified}`).join()}`;
+    const result = await readOnce(cluster.store, key, read);
+    if (result.skipped.length > 0) cluster.store.memo?.results.delete(key);
+    return result;
+  };
+  for await (const { result } of mapInOrder(hours.values(), HOURS_AT_ONCE, readHour)) {
     result.skipped.forEach(onSkipped);
-    const headers = sortUniqueById(result.found.flatMap((each) => each.headers));
-    const first = headers.findIndex(({ id }) => timeOfId(id) >= since);
-    if (first !== -1) yield* headers.slice(first);
+    const first = result.headers.findIndex(({ id }) => timeOfId(id) >= since);
+    if (first !== -1) yield result.headers.slice(first);
   }
+}
+
+/** Like {@link readSegmentHeadersByHour}, but yields one header at a time. */
+export async function* readSegmentHeaders(
+  ...request: Parameters<typeof readSegmentHeadersByHour>
+): AsyncGenerator<StoredSegment> {
+  for await (const headers of readSegmentHeadersByHour(...request)) yield* headers;
 }
 
 /** Reads the valid headers of those objects that a reader would use. */
