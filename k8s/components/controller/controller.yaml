@@ -784,7 +784,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: controller
-          image: etcd-kloset/controller:0.2.0
+          image: etcd-kloset/controller:0.3.0
           ports:
             - { name: ops, containerPort: 9464 }
           securityContext:
