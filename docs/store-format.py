@@ -215,7 +215,7 @@ def unpadded(text):
     return base64.b64decode(text + "=" * (-len(text) % 4))
 
 
-def key_of(text):
+def decode_key(text):
     return base64.urlsafe_b64decode(text + "=" * (-len(text) % 4))
 
 
@@ -292,8 +292,8 @@ class Store:
             sys.exit("the given secrets decrypt no key file")
         keys = max(found, key=lambda each: each["current"])
         while True:
-            data_key = key_of(keys["epochs"][-1]["dataPrivateKey"])
-            secret = derived(key_of(keys["storeSecret"]), "next-epoch", salt=data_key)
+            data_key = decode_key(keys["epochs"][-1]["dataPrivateKey"])
+            secret = derived(decode_key(keys["storeSecret"]), "next-epoch", salt=data_key)
             secret = base64.urlsafe_b64encode(secret).rstrip(b"=")
             of_next = [file for file in files if file.name.startswith(f"epoch-{keys['current'] + 1}-")]
             later = [opened for file in of_next if (opened := self._opened(file, secret))]
@@ -309,7 +309,7 @@ class Store:
         if plain is None:
             return None
         keys = json.loads(plain)
-        id = sha256(lp("etcd-kloset/v1/store-id", key_of(keys["storeSecret"])))[:16]
+        id = sha256(lp("etcd-kloset/v1/store-id", decode_key(keys["storeSecret"])))[:16]
         require(id == self.id, f"{file.name} is of another store")
         for before, each in zip(keys["epochs"], keys["epochs"][1:]):
             self._require_announced(keys, before, each, file.name)
@@ -319,15 +319,15 @@ class Store:
         """Checks that the previous epoch's owners did not announce different keys for this epoch."""
         digits = f"{each['epoch']:08}"
         file = self.folder / "epochs" / digits
-        said = json.loads(file.read_bytes()[9:-96]) if file.exists() else {}
-        if "ownerSignature" not in said:
+        announcement = json.loads(file.read_bytes()[9:-96]) if file.exists() else {}
+        if "ownerSignature" not in announcement:
             return
-        signing = derived(key_of(keys["storeSecret"]), "announcing-key", salt=key_of(before["dataPrivateKey"]))
+        signing = derived(decode_key(keys["storeSecret"]), "announcing-key", salt=decode_key(before["dataPrivateKey"]))
         context = lp("etcd-kloset/v1/context", 1, self.id, "", "announcement", digits, before["epoch"])
-        signed = lp("etcd-kloset/v1/keeper", context, f"{said['begins']} {said['keeperPublicKey']}")
-        Ed25519PrivateKey.from_private_bytes(signing).public_key().verify(key_of(said["ownerSignature"]), signed)
-        keeper = Ed25519PrivateKey.from_private_bytes(key_of(each["keeperKey"])).public_key()
-        require(key_of(said["keeperPublicKey"]) == keeper.public_bytes_raw(), f"{name} has keys that nobody announced")
+        signed = lp("etcd-kloset/v1/keeper", context, f"{announcement['begins']} {announcement['keeperPublicKey']}")
+        Ed25519PrivateKey.from_private_bytes(signing).public_key().verify(decode_key(announcement["ownerSignature"]), signed)
+        maintenance_key = Ed25519PrivateKey.from_private_bytes(decode_key(each["keeperKey"])).public_key()
+        require(decode_key(announcement["keeperPublicKey"]) == maintenance_key.public_bytes_raw(), f"{name} has keys that nobody announced")
 
     def epoch_keys(self, epoch):
         return next(each for each in self.keys["epochs"] if each["epoch"] == epoch)
@@ -344,9 +344,9 @@ class Cluster:
         folder = self.folder / "snapshots"
         return sorted(folder.iterdir()) if folder.is_dir() else []
 
-    def followed(self):
+    def change_log(self):
         """Returns each segment's head and rows by segment id, including merged segments."""
-        stretches = {}
+        segments = {}
         recent = sorted(self.folder.glob("0-recent/*/[0-9]*"))
         for file in sorted(each for each in self.folder.iterdir() if each.is_file()) + recent:
             data = file.read_bytes()
@@ -354,12 +354,12 @@ class Cluster:
             read = self.joined if file.name.endswith("-joined") else self.single
             name = file.name if file.parent == self.folder else file.name[len("0000-") :]
             for id, epoch, head, chunk in read(Reader(data[:-32]), name):
-                told = json.loads(self.metadata(head, "followed", id, epoch))
-                require(sha256(chunk).hex() == told["chunk"], f"followed/{file.name} has other rows than it says")
+                segment_header = json.loads(self.metadata(head, "followed", id, epoch))
+                require(sha256(chunk).hex() == segment_header["chunk"], f"followed/{file.name} has other rows than it says")
                 kind, index, values, _ = self.opened_chunk(chunk)
                 require(kind == 1, "a segment has no rows")
-                stretches[id] = told, sorted(rows_of(index, values))
-        return sorted(stretches.items())
+                segments[id] = segment_header, sorted(decode_rows(index, values))
+        return sorted(segments.items())
 
     def single(self, reader, name):
         epoch = self.header(reader, b"KLF")
@@ -368,12 +368,12 @@ class Cluster:
     def joined(self, reader, name):
         epoch = self.header(reader, b"KLJ")
         directory, heads = reader.u32(), reader.u32()
-        stretches = json.loads(unpacked(reader.take(directory)))["stretches"]
-        sealed = [reader.take(each["head"]) for each in stretches]
+        segments = json.loads(unpacked(reader.take(directory)))["stretches"]
+        encrypted_heads = [reader.take(each["head"]) for each in segments]
         signed = reader.data[: reader.at]
         self.require_keeper("joined", name, epoch, signed, reader.take(64))
-        chunks = [reader.take(each["chunk"]) for each in stretches]
-        return [(each["id"], each["epoch"], head, chunk) for each, head, chunk in zip(stretches, sealed, chunks)]
+        chunks = [reader.take(each["chunk"]) for each in segments]
+        return [(each["id"], each["epoch"], head, chunk) for each, head, chunk in zip(segments, encrypted_heads, chunks)]
 
     def context(self, kind, id, epoch):
         return lp("etcd-kloset/v1/context", 1, self.store.id, self.id, kind, id, epoch)
@@ -384,19 +384,19 @@ class Cluster:
         require((reader.u8(), reader.u8()) == (1, 1), "an object is of a newer format")
         return reader.u32()
 
-    def metadata(self, sealed, kind, id, epoch):
+    def metadata(self, ciphertext, kind, id, epoch):
         """Decrypts encrypted metadata."""
-        whole = step("metadataKey", key_of(self.store.epoch_keys(epoch)["metadataKey"]))
-        own = step("cluster-metadata-key", derived(whole, "cluster-metadata-key", self.store.id, self.id))
-        key = step("metadata-object", derived(own, "metadata-object", salt=step("salt", sealed[:32])))
+        store_key = step("metadataKey", decode_key(self.store.epoch_keys(epoch)["metadataKey"]))
+        own = step("cluster-metadata-key", derived(store_key, "cluster-metadata-key", self.store.id, self.id))
+        key = step("metadata-object", derived(own, "metadata-object", salt=step("salt", ciphertext[:32])))
         context = step("context", self.context(kind, id, epoch))
-        packed = step("packed summary", AESGCM(key).decrypt(bytes(12), sealed[32:], context))
+        packed = step("packed summary", AESGCM(key).decrypt(bytes(12), ciphertext[32:], context))
         return unpacked(packed)
 
     def require_keeper(self, kind, id, epoch, signed, signature):
-        keeper = Ed25519PrivateKey.from_private_bytes(key_of(self.store.epoch_keys(epoch)["keeperKey"]))
+        maintenance_key = Ed25519PrivateKey.from_private_bytes(decode_key(self.store.epoch_keys(epoch)["keeperKey"]))
         words = lp("etcd-kloset/v1/keeper", self.context(kind, id, epoch), signed)
-        keeper.public_key().verify(signature, words)
+        maintenance_key.public_key().verify(signature, words)
 
     def named_by_digest(self, folder, digest):
         data = (self.folder / folder / digest.hex()).read_bytes()
@@ -413,8 +413,8 @@ class Cluster:
         require(sha256(data[:-32]) == data[-32:], f"replaced/{file.name} is damaged")
         epoch = self.header(Reader(data), b"KLM")
         self.require_keeper("replaced", file.name, epoch, data[:-96], data[-96:-32])
-        said = json.loads(zstd.decompress(data[13:-96]))
-        return None if said["kind"] == "nothing" else said
+        announcement = json.loads(zstd.decompress(data[13:-96]))
+        return None if announcement["kind"] == "nothing" else announcement
 
     def table(self, digest):
         """The rows of each section: main, sub, length, is tombstone, CRC, row hash."""
@@ -460,15 +460,15 @@ class Cluster:
         sizes = [(reader.u32(), reader.u32()) for _ in range(2)]
         head = reader.data[: reader.at]
         keys = self.store.epoch_keys(epoch)
-        shared = x_wing(key_of(keys["dataPrivateKey"]), reader.take(1120))
+        shared = x_wing(decode_key(keys["dataPrivateKey"]), reader.take(1120))
         expand, secret_for = hpke(0xFFFF, shared, self.context("chunk", "", epoch))
         exporter = secret_for(b"exp", 32)
         sections = []
-        for number, (plain, sealed) in enumerate(sizes):
+        for number, (plain, encrypted_size) in enumerate(sizes):
             key = expand(exporter, b"sec", lp("etcd-kloset/v1/chunk-section", number, 2), 32)
-            sections.append(zstd.decompress(AESGCM(key).decrypt(bytes(12), reader.take(sealed), head)))
+            sections.append(zstd.decompress(AESGCM(key).decrypt(bytes(12), reader.take(encrypted_size), head)))
             require(len(sections[-1]) == plain, "a length is wrong")
-        own = derived(key_of(keys["idKey"]), "cluster-row-id-key", self.store.id, self.id)
+        own = derived(decode_key(keys["idKey"]), "cluster-row-id-key", self.store.id, self.id)
         return kind, Reader(sections[0]), Reader(sections[1]), derived(own, "row-hash")
 
 
@@ -494,7 +494,7 @@ def message(*fields):
     return out
 
 
-def fields_of(message):
+def decode_fields(message):
     """Returns the first value of each field, for a message in any encoding."""
     reader, found = Reader(message), {}
     while reader.at < len(message):
@@ -504,7 +504,7 @@ def fields_of(message):
     return found
 
 
-def rows_of(index, values):
+def decode_rows(index, values):
     """Decodes each row of a chunk: (main, sub), its bbolt key and value, and its user key and value."""
     count, base = index.varint(), index.varint()
     columns = [index.sized() for _ in range(10)]
@@ -516,7 +516,7 @@ def rows_of(index, values):
         main, sub, value = base + mains.varint(), subs.varint(), values.take(lengths.varint())
         row_key = struct.pack(">Qc", main, b"_") + struct.pack(">Q", sub) + (b"t" if flag & 1 else b"")
         if flag & 2:
-            fields = fields_of(value)
+            fields = decode_fields(value)
             yield (main, sub), row_key, value, fields.get(1, b""), fields.get(5, b"")
         elif flag & 1:
             yield (main, sub), row_key, message((1, key)), key, b""
@@ -527,13 +527,13 @@ def rows_of(index, values):
             yield (main, sub), row_key, message(*fields), key, value
 
 
-def blocks_of(index, values):
+def decode_blocks(index, values):
     for _ in range(index.varint()):
         number, length = index.varint(), index.varint()
         yield (number, 0), b"", values.take(length), b"", b""
 
 
-def buckets_of(index, values):
+def decode_buckets(index, values):
     for _ in range(index.varint()):
         name = index.sized().data
         index.u64()
@@ -580,7 +580,7 @@ class Snapshot:
         buckets = {}
         for _ in range(map.varint()):
             _, index, values, _ = self.cluster.chunk(self._needed[map.varint()])
-            buckets.update(buckets_of(index, values))
+            buckets.update(decode_buckets(index, values))
         return sorted(rows), buckets
 
     def _in_place(self, digest, table, section, live, count):
@@ -588,15 +588,15 @@ class Snapshot:
         mark = self.cluster.stand_in("chunks", digest)
         if mark is None:
             return digest, table[section], live
-        held = base64.b64decode(mark["held"]) if "held" in mark else None
-        bits = [is_in(live, row) for row in range(count) if is_in(held, row)]
+        kept_rows = base64.b64decode(mark["held"]) if "held" in mark else None
+        bits = [is_in(live, row) for row in range(count) if is_in(kept_rows, row)]
         packed = bytes(sum(bit << at for at, bit in enumerate(bits[i : i + 8])) for i in range(0, len(bits), 8))
         table = self.cluster.table(bytes.fromhex(mark["table"]["digest"]))
         return self._in_place(bytes.fromhex(mark["chunk"]["digest"]), table, 0, packed, mark["rows"])
 
     def _live_rows(self, digest, section, live):
         kind, index, values, hash_key = self.cluster.chunk(digest)
-        stored = sorted(rows_of(index, values) if kind == 1 else blocks_of(index, values), key=lambda row: row[:2])
+        stored = sorted(decode_rows(index, values) if kind == 1 else decode_blocks(index, values), key=lambda row: row[:2])
         require(len(stored) == len(section), "a chunk and its section differ")
         for at, (row, (main, sub, length, _, crc, row_hash)) in enumerate(zip(stored, section)):
             if not is_in(live, at):
@@ -610,7 +610,7 @@ class Snapshot:
 
 def derived_id(store, name):
     fields = lp("etcd-kloset/v1/cluster-id", store.id, name)
-    return hmac.digest(key_of(store.keys["nameKey"]), fields, "sha256")[:16]
+    return hmac.digest(decode_key(store.keys["nameKey"]), fields, "sha256")[:16]
 
 
 def status_hash(rows, buckets, names):
@@ -683,9 +683,9 @@ class BoltFile:
             heads += before + struct.pack("<I", 16 * (len(elements) - at) + len(data)) + after
             data += content
         number, length = len(self.pages), 16 + len(heads) + len(data)
-        whole = -(-length // self.page_size)
-        page = struct.pack("<QHHI", number, flags, len(elements), whole - 1) + heads + data
-        page = page.ljust(whole * self.page_size, b"\0")
+        page_count = -(-length // self.page_size)
+        page = struct.pack("<QHHI", number, flags, len(elements), page_count - 1) + heads + data
+        page = page.ljust(page_count * self.page_size, b"\0")
         self.pages += [page[at : at + self.page_size] for at in range(0, len(page), self.page_size)]
         return number
 
@@ -739,17 +739,17 @@ def verified(snapshot):
     """Reads and verifies a snapshot. Returns its description, its rows and its other buckets."""
     summary = snapshot.summary
     rows, buckets = snapshot.read()
-    told = {key: summary[key] for key in ("id", "cluster", "time", "encoding", "revision")}
+    report = {key: summary[key] for key in ("id", "cluster", "time", "encoding", "revision")}
     for file in summary["attachments"]:
         chunks = [snapshot.cluster.chunk(bytes.fromhex(each)) for each in file["chunks"]]
-        content = b"".join(row[2] for _, index, values, _ in chunks for row in blocks_of(index, values))
+        content = b"".join(row[2] for _, index, values, _ in chunks for row in decode_blocks(index, values))
         require(sha256(content).hex() == file["sha256"], f"the attached file {file['name']} is damaged")
         if file.get("encrypted"):
             snapshot.cluster.opened_chunk(content.split(b"\n", 1)[1])
     if summary["encoding"] == "opaque":
         file = database(summary, rows, buckets)
         require(sha256(file).hex() == summary["stream"]["sha256"], "the file has another SHA-256")
-        return {**told, "bytes": len(file)}, rows, buckets
+        return {**report, "bytes": len(file)}, rows, buckets
     require(len(rows) == summary["rows"]["total"], "rows are missing")
     names = [each["name"].encode("latin-1") for each in summary["buckets"]]
     status = status_hash(rows, buckets, names)
@@ -759,7 +759,7 @@ def verified(snapshot):
         own = hash_kv(rows, answer["revision"], answer["compactRevision"])
         require((own == answer["hash"]) == answer["equal"], "HashKV differs")
         hashes.append(own)
-    return {**told, "rows": len(rows), "statusHash": status, "hashKV": hashes}, rows, buckets
+    return {**report, "rows": len(rows), "statusHash": status, "hashKV": hashes}, rows, buckets
 
 
 def text_in(file):
@@ -772,8 +772,8 @@ def print_followed(store):
     """Prints one line for each segment, and one for each of its rows."""
     for folder in sorted(store.folder.glob("followed/*")):
         cluster = Cluster(store, folder)
-        for id, (told, rows) in cluster.followed():
-            print(json.dumps({"id": id, **told, "rows": len(rows)}))
+        for id, (segment_header, rows) in cluster.change_log():
+            print(json.dumps({"id": id, **segment_header, "rows": len(rows)}))
             for revision, row_key, _, key, value in rows:
                 deleted = {"deleted": True} if len(row_key) == 18 else {"value": base64.b64encode(value).decode()}
                 print(json.dumps({"revision": revision, "key": base64.b64encode(key).decode(), **deleted}))
@@ -812,8 +812,8 @@ def main():
             if given.snapshot in (None, record.name):
                 found = True
                 snapshot = Snapshot(cluster, record)
-                told, rows, buckets = verified(snapshot)
-                print(json.dumps(told, ensure_ascii=False))
+                report, rows, buckets = verified(snapshot)
+                print(json.dumps(report, ensure_ascii=False))
                 if given.output:
                     data = database(snapshot.summary, rows, buckets)
                     with open(given.output, "xb", opener=private) as file:
