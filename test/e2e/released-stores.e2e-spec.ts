@@ -47,6 +47,15 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     return snapshots;
   }
 
+  async function readHashKV(file: string, revision: number): Promise<number> {
+    const etcd = await RestoredEtcd.fromFile(tools, file);
+    try {
+      return (await etcd.client.hashKV(BigInt(revision))).hash;
+    } finally {
+      await etcd.stop();
+    }
+  }
+
   it.each(formats)('opens with each of its key files: %s', async (format) => {
     const expected = open(format);
     const reported = expected.map(({ snapshot, cluster, proof, revision }) => ({
@@ -88,13 +97,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       expect(restored.attachments).toHaveLength(attachments.length);
       if (encoding === 'opaque') continue;
       expect(restored.statusHash).toBe(statusHash);
-      if (hashKV === null) continue;
-      const etcd = await RestoredEtcd.fromFile(tools, restored.file);
-      try {
-        expect((await etcd.client.hashKV(BigInt(revision))).hash).toBe(hashKV);
-      } finally {
-        await etcd.stop();
-      }
+      if (hashKV !== null) expect(await readHashKV(restored.file, revision)).toBe(hashKV);
     }
   });
 
@@ -158,12 +161,24 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
         ...['restore', snapshot, ...owner, '--revision', String(revision)],
         ...['--output', at(`${revision}.db`)],
       ]);
-      const etcd = await RestoredEtcd.fromFile(tools, file);
-      try {
-        expect((await etcd.client.hashKV(BigInt(revision))).hash).toBe(hashKV);
-      } finally {
-        await etcd.stop();
-      }
+      expect(await readHashKV(file, revision)).toBe(hashKV);
+    }
+  });
+
+  // The follower of version 0.3 stored every second, and was killed before its last roll-up.
+  it('restores points in time from its roll-ups, its index and its recent segments', async () => {
+    open('format-1-roll-ups');
+    const { restorePoints } = JSON.parse(readFileSync(at('expected.json'), 'utf8')) as {
+      readonly restorePoints: readonly { time: string; revision: number; hashKV: number }[];
+    };
+    expect(restorePoints).toHaveLength(3);
+    for (const { time, revision, hashKV } of restorePoints) {
+      const restored = await runJson<Restored>([
+        ...['restore', 'latest', ...store(), '--key-file', at('identity.txt')],
+        ...['--time', time, '--output', at(`${revision}.db`)],
+      ]);
+      expect(restored).toMatchObject({ revision });
+      expect(await readHashKV(restored.file, revision)).toBe(hashKV);
     }
   });
 
