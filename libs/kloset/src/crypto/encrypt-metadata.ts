@@ -1,4 +1,4 @@
-import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createSecretKey, randomBytes } from 'node:crypto';
 import { deriveKey, decryptionError, encodeContext, type ObjectContext } from './object-context.ts';
 import { releaseBuffer } from '../format/compress.ts';
 
@@ -61,7 +61,8 @@ const NONCE = new Uint8Array(12);
  * @returns the ciphertext, followed by the 16-byte tag
  */
 export function encryptWithOneTimeKey(key: Uint8Array, aad: Uint8Array, plaintext: Uint8Array): Uint8Array {
-  const cipher = createCipheriv('aes-256-gcm', key, NONCE, { authTagLength: TAG_BYTES });
+  // Node creates a cipher five times faster from a key object than from bytes, even with this conversion.
+  const cipher = createCipheriv('aes-256-gcm', createSecretKey(key), NONCE, { authTagLength: TAG_BYTES });
   cipher.setAAD(aad);
   const ciphertext = Buffer.allocUnsafeSlow(plaintext.length + TAG_BYTES);
   const encrypted = cipher.update(plaintext);
@@ -80,7 +81,7 @@ export function decryptWithOneTimeKey(
 ): Uint8Array | undefined {
   if (ciphertext.length < TAG_BYTES) return undefined;
   const length = ciphertext.length - TAG_BYTES;
-  const decipher = createDecipheriv('aes-256-gcm', key, NONCE, { authTagLength: TAG_BYTES });
+  const decipher = createDecipheriv('aes-256-gcm', createSecretKey(key), NONCE, { authTagLength: TAG_BYTES });
   decipher.setAAD(aad);
   decipher.setAuthTag(ciphertext.subarray(length));
   const plaintext = decipher.update(ciphertext.subarray(0, length));

@@ -1,4 +1,4 @@
-import { createHmac } from 'node:crypto';
+import { createHmac, createSecretKey } from 'node:crypto';
 
 /**
  * The subset of HPKE (RFC 9180) that this project uses: base mode with HKDF-SHA256.
@@ -62,7 +62,12 @@ function keySchedule(suite: HpkeSuite, sharedSecret: Uint8Array, info: Uint8Arra
 }
 
 function labeledExtract(suiteId: Uint8Array, salt: Uint8Array, label: string, ikm: Uint8Array): Uint8Array {
-  return createHmac('sha256', salt).update(VERSION).update(suiteId).update(label).update(ikm).digest();
+  return createHmac('sha256', createSecretKey(salt))
+    .update(VERSION)
+    .update(suiteId)
+    .update(label)
+    .update(ikm)
+    .digest();
 }
 
 /** For outputs up to one hash length, HKDF-Expand is a single HMAC with block counter 1. */
@@ -73,7 +78,7 @@ function labeledExpand(
   info: Uint8Array,
   length: number,
 ): Uint8Array {
-  return createHmac('sha256', key)
+  return createHmac('sha256', createSecretKey(key))
     .update(Buffer.of(0, length))
     .update(VERSION)
     .update(suiteId)
