@@ -87,7 +87,7 @@ export class PendingSegment {
   }
 
   add({ revision, rows }: WatchedRows, arrival: Arrival, isLeaseEnd?: Promise<boolean>): void {
-    const bytes = Buffer.concat(rows.flatMap(({ key, value }) => [key, value]));
+    const bytes = concatUnpooled(rows.flatMap(({ key, value }) => [key, value]));
     this.revisions.push({
       ...arrival,
       // Times must ascend, and a later time is still an upper bound.
@@ -119,7 +119,7 @@ export class PendingSegment {
 
   get rows(): Parameters<typeof putSegment>[2] {
     return {
-      bytes: Buffer.concat(this.revisions.map(({ bytes }) => bytes)),
+      bytes: concatUnpooled(this.revisions.map(({ bytes }) => bytes)),
       lengths: Uint32Array.from(this.revisions.flatMap(({ lengths }) => lengths)),
       tombstones: Uint8Array.from(this.revisions.flatMap(({ tombstones }) => tombstones)),
     };
@@ -196,6 +196,20 @@ export class PendingSegment {
     }
     return counter.entries;
   }
+}
+
+/**
+ * Rows stay in memory until their upload or roll-up. A small result of `Buffer.concat` is a slice of Node's shared pool, and would keep
+ * the whole pool block alive, which the memory budget does not count.
+ */
+function concatUnpooled(parts: readonly Uint8Array[]): Buffer {
+  const result = Buffer.allocUnsafeSlow(parts.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    result.set(part, offset);
+    offset += part.length;
+  }
+  return result;
 }
 
 function toCheckpoint({ bytes, lengths }: BufferedRevision): Checkpoint {

@@ -49,6 +49,15 @@ describe('pending segments', () => {
     });
   });
 
+  it('keep no more memory alive than their rows need', () => {
+    pending.add(revision(11), at(100));
+    pending.add(revision(12), at(101));
+    pending.closeOpenSegment();
+    const { revisions, rows } = take()!;
+    const excessBytes = [...revisions, rows].map(({ bytes }) => bytes.buffer.byteLength - bytes.length);
+    expect(excessBytes).toEqual([0, 0, 0]);
+  });
+
   it('count writes by minute and resource kind, without naming other keys', async () => {
     const keys = [
       '/registry/pods/a/b',
