@@ -6,6 +6,7 @@
  */
 import { tmpdir } from 'node:os';
 import {
+  lowestCompactRevision,
   planReplay,
   type RecordedHash,
   type SegmentOutline,
@@ -127,7 +128,7 @@ function selectRecomputableHashes(
     .flatMap(({ hashes = [] }) => hashes)
     .filter(
       ({ revision, compactRevision }) =>
-        revision > base.revision && revision <= reached && compactRevision >= base.compactRevision,
+        revision > base.revision && revision <= reached && compactRevision >= lowestCompactRevision(base),
     )
     .sort((a, b) => a.revision - b.revision);
 }

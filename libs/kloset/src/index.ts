@@ -80,6 +80,7 @@ export {
   type SnapshotSummary,
   type DatabaseUsage,
   isNearQuota,
+  lowestCompactRevision,
 } from './format/snapshot-summary.ts';
 export {
   encodeColumns,

@@ -4,6 +4,7 @@ import {
   type Cluster,
   isNearQuota,
   isObjectError,
+  lowestCompactRevision,
   type SnapshotSummary,
   createTableLoader,
 } from '@etcd-kloset/kloset';
@@ -246,14 +247,6 @@ async function verifyRowsAgainstMemberHashes(
       "etcd compacted the previous snapshot's revision during the verification",
     );
   return verdict;
-}
-
-/** Returns the lowest compact revision among the members' answers. */
-function lowestCompactRevision({
-  hashKV,
-  compactRevision = Infinity,
-}: Pick<Verdict, 'hashKV'> & { readonly compactRevision?: number }): number {
-  return Math.min(compactRevision, ...hashKV.map((answer) => answer.compactRevision));
 }
 
 /**

@@ -56,4 +56,39 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     expect(await verify()).toMatchObject({ status: 'verified' });
     expect(warnings).toEqual([]);
   });
+
+  it('verifies the changes after an incremental snapshot that follows a compaction', async () => {
+    const { cluster, ring } = test;
+    const connection = { endpoints: etcd.endpoints };
+    const backUp = () =>
+      backupCluster({ store: cluster.store, ring, cluster: 'prod', connection, fullEveryMs: 3_600_000 });
+    const client = await etcd.client();
+    await client.put('first', '1');
+    await backUp();
+    for (let revision = 3; revision <= 12; revision++) await client.put(`key ${revision % 5}`, `${revision}`);
+    await client.compact(8n, true);
+    const base = await openSnapshot(cluster.store, ring, (await backUp()).id);
+    expect(base.summary).toMatchObject({ compactRevision: 9, hashKV: [{ compactRevision: 8 }] });
+    await client.put('first', '2');
+    const stopping = new AbortController();
+    const ended = followCluster({
+      inStore: (work) => work(cluster),
+      connection,
+      backUp,
+      everyMs: 200,
+      hashIntervalMs: 200,
+      signal: stopping.signal,
+    });
+    const readSegments = () => readSegmentsAfter(cluster, base.summary);
+    try {
+      while (!(await readSegments()).some(({ hashes }) => hashes?.some(({ revision }) => revision > 12))) {
+        await client.put('first', 'later');
+        await sleep(200);
+      }
+    } finally {
+      stopping.abort();
+      await ended;
+    }
+    expect(await verifyChangeLog(base, await readSegments(), {})).toMatchObject({ status: 'verified' });
+  });
 });

@@ -179,6 +179,20 @@ export function encodeSummary(summary: SnapshotSummary): Uint8Array {
   );
 }
 
+/**
+ * Returns the lowest compact revision for which a snapshot's rows reproduce etcd's hashes. It can be below the snapshot's own, because the
+ * history of an incremental snapshot starts one revision after etcd's compaction.
+ */
+export function lowestCompactRevision({
+  hashKV,
+  compactRevision = Infinity,
+}: {
+  readonly hashKV: readonly HashAnswer[];
+  readonly compactRevision?: number;
+}): number {
+  return Math.min(compactRevision, ...hashKV.map((answer) => answer.compactRevision));
+}
+
 /** @throws KlosetStoreError `object.malformed`, `store.newer-format`. */
 export function decodeSummary(plaintext: Uint8Array): SnapshotSummary {
   let json: unknown;
