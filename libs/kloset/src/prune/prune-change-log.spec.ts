@@ -88,6 +88,21 @@ describe('pruning the change log', () => {
     expect(await left()).toEqual([]);
   });
 
+  it('keeps the last writes after backups have stopped, until a snapshot holds them', async () => {
+    await record();
+    await follow();
+    pass(1);
+    await record();
+    pass(1);
+    const lastWrites = await follow();
+    pass(1000);
+    await run();
+    expect(await left()).toEqual([lastWrites]);
+    await record();
+    await run();
+    expect(await left()).toEqual([]);
+  });
+
   it('keeps the restore point before a mass deletion until its hold ends', async () => {
     const massDeletion = { minKeys: 20, minPercent: 0, hold: 2 * WEEK };
     const base = await record();

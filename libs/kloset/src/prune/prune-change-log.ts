@@ -47,7 +47,8 @@ interface Options {
 /**
  * Returns a predicate for the change-log objects that have expired. An object expires in two cases:
  * - It is older than the recovery window, and the window does not need it. The first restore points of the
- *   window need all segments since the base snapshot before them.
+ *   window need all segments since the base snapshot before them. If the window has no segment, only those
+ *   since the newest snapshot are needed, because they are the only copy of the cluster's last writes.
  * - It is at least a day older than every snapshot, so it has no base snapshot. The day allows for clock
  *   skew.
  *
@@ -60,9 +61,8 @@ function expiryPredicate(
 ): (object: ListedSegment) => boolean {
   const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean =>
     keepMs === 0 || +now - +modified >= keepMs;
-  const neededFrom = listed.every(isOutsideRecoveryWindow)
-    ? Infinity
-    : changeLogNeededSince(taken, +now - keepMs);
+  const windowStart = listed.every(isOutsideRecoveryWindow) ? Infinity : +now - keepMs;
+  const neededFrom = keepMs === 0 ? Infinity : changeLogNeededSince(taken, windowStart);
   const isExpired = (object: ListedSegment): boolean =>
     (isOutsideRecoveryWindow(object) && +object.modified <= neededFrom) ||
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
