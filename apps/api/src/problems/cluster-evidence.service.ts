@@ -2,6 +2,7 @@ import {
   type ClusterEvidence,
   followerToken,
   type MaintenanceEvidence,
+  isAcknowledged,
   massDeletionToken,
   type ProblemCode,
   type ProblemList,
@@ -200,7 +201,7 @@ export class ClusterEvidenceService {
     );
     const tokens = [...newTokens, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
     const isWaiting = tokens.some(
-      (token) => token !== undefined && cachedAcknowledgements?.tokens.includes(token) !== true,
+      (token) => token !== undefined && !isAcknowledged(token, cachedAcknowledgements?.tokens),
     );
     const isFresh =
       cachedAcknowledgements !== undefined &&

@@ -1,6 +1,6 @@
 /* The rules for one cluster. Those for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
-import { SKEW_MS } from '@etcd-kloset/kloset';
+import { DEFAULT_MASS_DELETION_THRESHOLDS, SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import {
@@ -66,13 +66,27 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
   };
 }
 
-/** The deletion of a further namespace in the following minutes extends a mass deletion, and needs a new acknowledgement. */
+/** Further deletions in the following minutes extend a mass deletion, so its token includes the numbers of namespaces and keys. */
 export function massDeletionToken({
   since,
   revisionBefore,
+  deleted,
   deletedNamespaces = [],
 }: MassDeletionEvidence): string {
-  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}`;
+  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deleted}`;
+}
+
+/**
+ * Whether an operator has closed the problem with this token. An acknowledgement covers a few more deleted keys than the operator saw.
+ * One that has no count covers any number.
+ */
+export function isAcknowledged(token: string, acknowledgedTokens: readonly string[] = []): boolean {
+  const [subject, keyCount = 0] = token.split('#');
+  return acknowledgedTokens.some((each) => {
+    const [acknowledgedSubject, acknowledgedCount = Infinity] = each.split('#');
+    const furtherKeys = Number(keyCount) - Number(acknowledgedCount);
+    return acknowledgedSubject === subject && furtherKeys < DEFAULT_MASS_DELETION_THRESHOLDS.minKeys;
+  });
 }
 
 function* findChangeLogProblems(

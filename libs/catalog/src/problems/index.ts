@@ -1,5 +1,10 @@
 export { describeRevokedKey } from './backup-findings.ts';
-export { followerToken, MASS_DELETION_OPEN_MS, massDeletionToken } from './cluster-findings.ts';
+export {
+  followerToken,
+  isAcknowledged,
+  MASS_DELETION_OPEN_MS,
+  massDeletionToken,
+} from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
   assessHealth,

@@ -254,6 +254,21 @@ describe('a mass deletion', () => {
     expect(derive(3, [cluster('a', 1, { massDeletions, acknowledged })])).toEqual(['etcd.mass-deletion a']);
   });
 
+  it('opens again if 20 further keys are deleted after its acknowledgement', () => {
+    derive(1, [cluster('a', 1, { massDeletions: [deletion] })]);
+    const acknowledged = [list!.problems[0]!.acknowledgement!];
+    const deriveWith = (deleted: number) =>
+      derive(2, [cluster('a', 1, { massDeletions: [{ ...deletion, deleted }], acknowledged })]);
+    expect(deriveWith(deletion.deleted + 19)).toEqual([]);
+    expect(deriveWith(deletion.deleted + 20)).toEqual(['etcd.mass-deletion a']);
+  });
+
+  it('stays closed with a stored acknowledgement that has no count of keys', () => {
+    const acknowledged = [`deletion/${deletion.since.slice(0, 16)}/41/1`];
+    const massDeletions = [{ ...deletion, deleted: 500 }];
+    expect(derive(1, [cluster('a', 1, { massDeletions, acknowledged })])).toEqual([]);
+  });
+
   it('closes after a day', () => {
     expect(derive(1441, [cluster('a', 1441, { massDeletions: [deletion] })])).toEqual([]);
   });

@@ -7,7 +7,7 @@
  * - A problem keeps its id and its start time for as long as it is open.
  * - The function is pure. Without the previous list, it derives what the evidence alone shows.
  */
-import { findClusterProblems, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
+import { findClusterProblems, isAcknowledged, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
 import { type Candidate, linkCauses } from './link-causes.ts';
@@ -184,6 +184,6 @@ function isUndecided(
 
 function isDismissed(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
   const { code, since, acknowledgement } = problem;
-  if (acknowledgement !== undefined && cluster?.acknowledged?.includes(acknowledgement) === true) return true;
+  if (acknowledgement !== undefined && isAcknowledged(acknowledgement, cluster?.acknowledged)) return true;
   return code === 'etcd.mass-deletion' && +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
 }
