@@ -43,7 +43,12 @@ describe('a check of the change log', () => {
       new Date(+time + to),
     );
 
-  it('accepts intact segments, with and without a key', async () => {
+  const listExpectedWarnings = (options: object): string[] =>
+    'ring' in options
+      ? []
+      : [`only a check with a key finds missing change-log segments of cluster ${cluster.id}`];
+
+  it('accepts intact segments, and warns that it needs a key to find missing ones', async () => {
     await follow(10, 12);
     for (const options of [
       {},
@@ -52,7 +57,12 @@ describe('a check of the change log', () => {
       { cluster: cluster.id },
     ]) {
       const result = await checkStore(test, { note: false, ...options });
-      expect(result).toMatchObject({ sound: true, warnings: [], gaps: [], clusters: 1 });
+      expect(result).toMatchObject({
+        sound: true,
+        warnings: listExpectedWarnings(options),
+        gaps: [],
+        clusters: 1,
+      });
       const objects: number[] = [];
       for await (const { size } of test.storage.list('')) objects.push(size);
       expect(result.objects).toBe(objects.length);
@@ -80,7 +90,11 @@ describe('a check of the change log', () => {
     const [joined] = await listSegmentObjects(cluster);
     const object = changeLogObjectName(cluster.id, joined!.id);
     for (const options of [{}, { ring: test.ring, readData: true }])
-      expect(await checkStore(test, options)).toMatchObject({ sound: true, warnings: [], gaps: [] });
+      expect(await checkStore(test, options)).toMatchObject({
+        sound: true,
+        warnings: listExpectedWarnings(options),
+        gaps: [],
+      });
     await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
     const { problems } = await checkStore(test);
     expect(problems).toMatchObject([{ object, kind: 'followed', problem: 'rotten', neededBy: [] }]);
@@ -129,6 +143,19 @@ describe('a check of the change log', () => {
       gaps: [{ after: 11, to: 12 }],
     });
     expect((await planRepair(test.store, test.ring)).steps).toEqual([]);
+  });
+
+  it('finds a missing segment although it reads only a share of the objects', async () => {
+    const ids: string[] = [];
+    for (let revision = 10; revision < 30; revision++) ids.push(await follow(revision, revision + 1));
+    const options = { ring: test.ring, reads: { allWithinMs: 300 * 86_400_000 } };
+    const intactResult = await checkStore(test, options);
+    expect(intactResult.sound).toBe(true);
+    expect(intactResult.listed.objects).toBeGreaterThan(10);
+    await test.storage.delete(changeLogObjectName(cluster.id, ids[5]!));
+    expect((await checkStore(test, options)).problems).toMatchObject([
+      { problem: 'missing', message: expect.stringContaining('lost revision 16') as string },
+    ]);
   });
 
   it('ignores segments written with a revoked key, as a restore does', async () => {

@@ -17,6 +17,7 @@ import { isObservation } from '../change-log/history-evidence.ts';
 import { decodeValidHeaders, readHeadersOfObject } from '../change-log/object-headers.ts';
 import { digestIndexEntry, toIndexEntry } from '../change-log/header-index.ts';
 import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-change-log.ts';
+import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { magicOfId, sortUniqueById } from '../change-log/segment-objects.ts';
 import { openSegments, readRowsOfSegments } from '../change-log/segment-rows.ts';
 import { checkSmallObjects } from './check-objects.ts';
@@ -51,11 +52,10 @@ export async function checkChangeLog(
   }
   const deleted = new Set(listDeletedSegments(id, check.removed));
   const all = sortUniqueById([...existing, ...deleted]);
-  // Damage notes do not name change-log objects, so a repair reads them all. The random part of an id spreads segments
-  // evenly, as a digest does.
-  const dueObjects = all.filter(
-    (each) => options.reads === 'noted' || deleted.has(each) || check.isDue(suffixOfId(each.id)),
-  );
+  // Damage notes do not name change-log objects, so a repair reads them all.
+  const readsAll = options.reads === 'noted' || (all.length > 0 && (await mayHaveHole(check, snapshots)));
+  // The random part of an id spreads segments evenly, as a digest does.
+  const dueObjects = all.filter((each) => readsAll || deleted.has(each) || check.isDue(suffixOfId(each.id)));
   const isDue = new Set(dueObjects);
   for (const each of all) if (!isDue.has(each)) report.passed(each.size);
   const segments: CheckedSegment[] = [];
@@ -86,7 +86,11 @@ export async function checkChangeLog(
     await checkSmallObjects(check, magic, names, checkSegmentsOfObject, SEGMENT_BYTES.most);
   }
   await checkHeaderIndexes(check, indexes, digests);
-  if (cluster === undefined) return [];
+  if (cluster === undefined) {
+    if (withSegments.length > 0)
+      report.warnings.push(`only a check with a key finds missing change-log segments of cluster ${id}`);
+    return [];
+  }
   if (ignored > 0)
     report.warnings.push(
       `${plural(ignored, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
@@ -99,6 +103,19 @@ export async function checkChangeLog(
   if (dueObjects.length === all.length)
     await reportHolesAndGaps(check, [...segments, ...inDamagedObjects], snapshots, existing);
   return inDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
+}
+
+/** A share of the objects cannot show that one is missing. A check that reads a share therefore looks for holes in the indexed headers. */
+async function mayHaveHole(
+  { cluster, options: { reads, signal } }: ClusterCheck,
+  snapshots: readonly SnapshotExtent[],
+): Promise<boolean> {
+  if (cluster === undefined || typeof reads !== 'object') return false;
+  const outlines = await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal);
+  return (
+    outlines === undefined ||
+    findClusterHoles(outlines, snapshots).some(({ isAcknowledged }) => !isAcknowledged)
+  );
 }
 
 function toCheckedSegment(header: CheckedSegment): CheckedSegment {
