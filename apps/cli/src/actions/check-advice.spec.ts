@@ -28,6 +28,14 @@ describe('the advice for a damaged store', () => {
     expect(stepsFor({ problem: 'missing' })).not.toContain('with a key');
   });
 
+  it('speaks of lost revisions for a damaged segment, but not for a damaged index', () => {
+    const prefix = `followed/${'a'.repeat(32)}`;
+    const stepsForObject = (id: string) =>
+      stepsFor({ kind: 'followed', object: `${prefix}/${id}`, neededBy: [] });
+    expect(stepsForObject('20261228t161335639z-86710380')).toMatch(/^The revisions in the damaged/);
+    expect(stepsForObject('0-index/20261228t161500000z-15-8cb06ef7')).toMatch(/^Remove the damaged indexes/);
+  });
+
   it('is to use a copy for damaged key files, and to inspect the disk for unreadable objects', () => {
     expect(stepsFor({ kind: 'key', neededBy: [] })).toMatch(
       /^The damaged objects can be restored from a copy/,

@@ -1,4 +1,4 @@
-import { type CheckResult, STORE_FILE } from '@etcd-kloset/kloset';
+import { type CheckResult, isIndexId, parseObjectName, STORE_FILE } from '@etcd-kloset/kloset';
 import { shellCommand } from '../output/shell-command.ts';
 import { plural } from '../output/format.ts';
 import { storeArguments } from '../store/open-keys-from-options.ts';
@@ -45,12 +45,8 @@ export function listRepairSteps(
       `Restore ${STORE_FILE} with the storage's own tools, from a copy or a backup of this store. Any old copy will do, because the file never changes. Then check again.`,
     );
   }
-  const last = generalProblems.some(({ kind }) => kind === 'followed')
-    ? [
-        `The revisions in the damaged change-log segments cannot be restored, unless another segment has them too. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${commandForStore('repair', store)} --key-file FILE`,
-      ]
-    : [];
-  if (snapshotProblems.length === 0) return [...steps, ...last];
+  const changeLogSteps = listChangeLogSteps(generalProblems, store);
+  if (snapshotProblems.length === 0) return [...steps, ...changeLogSteps];
   const broken = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
   if (snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind))) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
@@ -73,7 +69,7 @@ export function listRepairSteps(
     steps.push(
       `Then repair ${subject}: \`${commandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
     );
-    return [...steps, ...last];
+    return [...steps, ...changeLogSteps];
   }
   const subject = broken.size === 0 ? 'The damaged objects' : plural(broken.size, 'older snapshot');
   const damaged = snapshotProblems.some(({ problem }) => problem !== 'missing')
@@ -82,7 +78,18 @@ export function listRepairSteps(
   steps.push(
     `${subject} can be restored from a copy of this store, if there is one: ${damaged}${shellCommand([PROGRAM, 'copy', '--from'])} COPY ${shellCommand(['--to', storeArguments(store)[1]!])}`,
   );
-  return [...steps, ...last];
+  return [...steps, ...changeLogSteps];
+}
+
+function listChangeLogSteps(problems: CheckResult['problems'], store: string): string[] {
+  const damagedObjects = problems.filter(({ kind }) => kind === 'followed');
+  if (damagedObjects.length === 0) return [];
+  const command = `${commandForStore('repair', store)} --key-file FILE`;
+  return [
+    damagedObjects.every(({ object }) => isIndexId(parseObjectName(object).id))
+      ? `Remove the damaged indexes, which the next prune writes again: ${command}`
+      : `The revisions in the damaged change-log segments cannot be restored, unless another segment has them too. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${command}`,
+  ];
 }
 
 function commandForStore(name: string, store: string): string {

@@ -115,6 +115,13 @@ it('the progress text uses the singular for one object', () => {
 });
 
 describe('TransferRate', () => {
+  it('starts again when the count of bytes does', () => {
+    const rate = new TransferRate();
+    rate.addSample(0, 5000);
+    expect(rate.addSample(500, 100)).toBeUndefined();
+    expect(rate.addSample(1000, 600)).toBe(1000);
+  });
+
   it('is averaged over the last few seconds only', () => {
     const rate = new TransferRate();
     expect(rate.addSample(0, 0)).toBeUndefined();

@@ -203,6 +203,8 @@ export class TransferRate {
   /** @param at the time in milliseconds; @param bytes the total processed so far */
   addSample(at: number, bytes: number): number | undefined {
     const samples = this.#samples;
+    // A stage that runs again, such as the check after a repair, counts from zero.
+    if (bytes < (samples.at(-1)?.bytes ?? 0)) samples.length = 0;
     samples.push({ at, bytes });
     while (samples.length > 2 && at - samples[1]!.at >= WINDOW_MS) samples.shift();
     const [first] = samples;
