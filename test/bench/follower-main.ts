@@ -6,7 +6,7 @@ import {
   EXTRA_BASE_LABELS,
   type MasterBundle,
   openStore,
-  ownerRing,
+  createOwnerRing,
 } from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
 import { openStorage } from '@etcd-kloset/storage';
@@ -35,7 +35,7 @@ const [{ store, bundle, cluster, endpoints, everyMs, takesExtraBases = false }] 
 )) as [FollowerOrder];
 const ending = new AbortController();
 process.once('message', () => ending.abort());
-const opened = clusterByName(await openStore(await openStorage(store)), ownerRing(bundle), cluster);
+const opened = clusterByName(await openStore(await openStorage(store)), createOwnerRing(bundle), cluster);
 const before = process.cpuUsage();
 const report = (revision: number): void => {
   const { user, system } = process.cpuUsage(before);

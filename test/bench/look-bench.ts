@@ -7,7 +7,13 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createDiskCache, openOwnerKeys, openStore, ownerRing, readOwnerSecrets } from '@etcd-kloset/kloset';
+import {
+  createDiskCache,
+  openOwnerKeys,
+  openStore,
+  createOwnerRing,
+  readOwnerSecrets,
+} from '@etcd-kloset/kloset';
 import { type KeyEntry, viewSnapshot } from '@etcd-kloset/inspect';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { countingStorage, openStorage } from '@etcd-kloset/storage';
@@ -72,7 +78,7 @@ async function measureRemoteRequests(): Promise<void> {
   const cache = createDiskCache(opened.id, { folder: path.join(folder, 'cache'), warn: console.warn });
   const far = { ...opened, cache };
   const secrets = await readOwnerSecrets({ identityFiles: [identity], passphraseFiles: [] }, () => undefined);
-  const ring = ownerRing(await openOwnerKeys(far, secrets));
+  const ring = createOwnerRing(await openOwnerKeys(far, secrets));
   const { summary, map, cluster } = await openSnapshot(far, ring, 'latest', 'prod');
   console.log(
     `a snapshot of ${formatMegabytes(summary.stream.bytes)} in ${map.rowChunks.length} chunks, in a simulated remote store`,

@@ -12,10 +12,10 @@ import {
   type Cluster,
   clusterByName,
   openStore,
-  ownerRing,
+  createOwnerRing,
   planForget,
   prune,
-  timeOfId,
+  parseIdTime,
   openOwnerKeys,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
@@ -112,7 +112,7 @@ export async function openCluster(folder: string): Promise<Cluster> {
   const store = await openStore(await openStorage(folder));
   return clusterByName(
     store,
-    ownerRing(await openOwnerKeys(store, { identities: [], passphrases: [PASSPHRASE] })),
+    createOwnerRing(await openOwnerKeys(store, { identities: [], passphrases: [PASSPHRASE] })),
     CLUSTER,
   );
 }
@@ -134,7 +134,7 @@ function linkStore(source: string, target: string, includes: (object: string) =>
 
 function isDatedUpTo(object: string, timeMs: number): boolean {
   const [time] = /\d{8}t\d{9}z/.exec(object) ?? [];
-  return time !== undefined && +timeOfId(`${time}-`) <= timeMs;
+  return time !== undefined && +parseIdTime(`${time}-`) <= timeMs;
 }
 
 /** Runs `forget --keep-last 1`, and `prune` now and some hours later, when it deletes what it has merged. */

@@ -1,7 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
-import { createCredentialRing, issueWriterCredential, ownerRing, rotateKeys } from '@etcd-kloset/kloset';
+import {
+  createCredentialRing,
+  issueWriterCredential,
+  createOwnerRing,
+  rotateKeys,
+} from '@etcd-kloset/kloset';
 import { backupCluster, importFile } from '@etcd-kloset/backup';
 import { writeEtcdFile } from './support/etcd-file.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';
@@ -32,7 +37,7 @@ describe('a store whose keys were rotated', () => {
     } finally {
       silent.close();
     }
-    await expect(importFile({ ...options, ring: ownerRing(rotated) })).resolves.toMatchObject({
+    await expect(importFile({ ...options, ring: createOwnerRing(rotated) })).resolves.toMatchObject({
       cluster: 'prod',
     });
   });

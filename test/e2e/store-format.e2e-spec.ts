@@ -5,7 +5,7 @@ import {
   chunkName,
   clusterByName,
   epochName,
-  ownerRing,
+  createOwnerRing,
   planRepair,
   putSegment,
   SegmentWriter,
@@ -143,7 +143,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
         const bundle = await rotateKeys(rotated.store, rotated.bundle);
         const value = Buffer.from('v');
         await writeEtcdFile(file('rotated.db'), [{ revision: 2, key: 'a', value }]);
-        const ring = ownerRing(bundle);
+        const ring = createOwnerRing(bundle);
         await importFile({ store: rotated.store, ring, cluster: 'prod', file: file('rotated.db') });
         const words = [rotated.storeFolder, '--passphrase-file', file('passphrase')];
         expect(await reported(...words)).toMatchObject([{ rows: 1 }]);

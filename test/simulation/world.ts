@@ -9,7 +9,7 @@ import {
   issueWriterCredential,
   type KeyRing,
   type MasterBundle,
-  ownerRing,
+  createOwnerRing,
   type Store,
 } from '@etcd-kloset/kloset';
 import { type Disk, EtcdModel } from './model/etcd-model.ts';
@@ -39,7 +39,7 @@ export class Keys {
 
   constructor(bundle: MasterBundle) {
     this.bundle = bundle;
-    this.owner = ownerRing(bundle);
+    this.owner = createOwnerRing(bundle);
     this.writer = createCredentialRing(issueWriterCredential(bundle));
   }
 }

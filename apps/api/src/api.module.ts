@@ -52,6 +52,6 @@ import { TicketsModule } from './tickets/tickets.module.ts';
 })
 class ApiModule {}
 
-export function apiModule(boot: Boot): DynamicModule {
+export function createApiModule(boot: Boot): DynamicModule {
   return { module: ApiModule, imports: [bootModule(boot)] };
 }

@@ -12,13 +12,17 @@ import { NestFactory } from '@nestjs/core';
 import { ExpressAdapter, type NestExpressApplication } from '@nestjs/platform-express';
 import express, { type ErrorRequestHandler, type Express, type RequestHandler } from 'express';
 import { ApiError } from './api-error.ts';
-import { apiModule } from './api.module.ts';
+import { createApiModule } from './api.module.ts';
 import { createAdminPageGuard } from './auth/access.guard.ts';
 import { AuthService } from './auth/auth.service.ts';
 import { RateLimitService } from './auth/rate-limit.service.ts';
 import { applyConnectionLimits } from './http/connection-limits.ts';
 import { FILE_NAMES } from './http/secret-paths-token.ts';
-import { observeRequests, rejectMalformedRequest, securityHeaders } from './http/middleware.ts';
+import {
+  observeRequests,
+  rejectMalformedRequest,
+  createSecurityHeadersMiddleware,
+} from './http/middleware.ts';
 import { getRequestContext } from './http/operation.ts';
 import { sendProblem } from './http/problem.filter.ts';
 import { createConsoleRouter } from './pages/console.ts';
@@ -31,7 +35,7 @@ import { RedisMonitor } from './redis/redis-monitor.ts';
 export interface Api {
   /** Starts listening and starts the background tasks. @returns the URL */
   listen(): Promise<string>;
-  /** The URL of the server. @throws before `listen` has resolved */
+  /** The URL of the server. @throws before `startListening` has resolved */
   readonly url: string;
   /** Waits for running requests and shuts down. The boot stays open. */
   close(): Promise<void>;
@@ -39,30 +43,30 @@ export interface Api {
 
 /** Creates the API in this process. With port 0 in the configuration it picks a free port. */
 export async function createApi(boot: Boot): Promise<Api> {
-  const app = await createApplication(apiModule(boot), boot);
+  const app = await createApplication(createApiModule(boot), boot);
   return {
     async listen() {
-      await listen(app, boot);
-      return serverUrl(app);
+      await startListening(app, boot);
+      return getServerUrl(app);
     },
     get url() {
-      return serverUrl(app);
+      return getServerUrl(app);
     },
     close: () => app.close(),
   };
 }
 
-/** The application factory for `runService` and `startService`. The module must include `apiModule`. */
+/** The application factory for `runService` and `startService`. The module must include `createApiModule`. */
 export async function startApi(module: DynamicModule, boot: Boot): Promise<INestApplicationContext> {
   const app = await createApplication(module, boot);
-  await listen(app, boot);
-  boot.log.info('Listening.', { url: serverUrl(app), keys: boot.config.api.keys.length });
+  await startListening(app, boot);
+  boot.log.info('Listening.', { url: getServerUrl(app), keys: boot.config.api.keys.length });
   return app;
 }
 
 startApi.whileWaitingForRedis = reportWaitForRedis;
 
-async function listen(app: NestExpressApplication, { config }: Boot): Promise<void> {
+async function startListening(app: NestExpressApplication, { config }: Boot): Promise<void> {
   const { host, port } = config.api.listen;
   try {
     const options = toListenOptions({ host, port });
@@ -77,14 +81,14 @@ async function listen(app: NestExpressApplication, { config }: Boot): Promise<vo
   }
 }
 
-function serverUrl(app: NestExpressApplication): string {
+function getServerUrl(app: NestExpressApplication): string {
   const address = app.getHttpServer().address() as AddressInfo | null;
   if (address === null) throw new Error('The API server is not listening.');
   const host = address.family === 'IPv6' ? `[${address.address}]` : address.address;
   return `http://${host}:${address.port}`;
 }
 
-/** Creates the HTTP application without listening. @param module must include `apiModule` */
+/** Creates the HTTP application without listening. @param module must include `createApiModule` */
 async function createApplication(module: DynamicModule, boot: Boot): Promise<NestExpressApplication> {
   const express = new ExpressAdapter(createExpressApp(boot));
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
@@ -100,7 +104,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   web.use(
     observeRequests(boot),
     createTracingMiddleware(boot.telemetry.tracer, (request) => getRequestContext(request).route?.path),
-    securityHeaders(),
+    createSecurityHeadersMiddleware(),
     rejectMalformedRequest,
     refuseWhenStopping(boot),
   );

@@ -18,11 +18,11 @@ export abstract class BackgroundService implements OnApplicationBootstrap, Befor
   protected abstract start(): readonly BackgroundTask[];
 
   onApplicationBootstrap(): void {
-    const { asked } = this.boot.stop;
-    if (asked.aborted) return;
+    const { asked: stopSignal } = this.boot.stop;
+    if (stopSignal.aborted) return;
     this.#tasks = this.start();
     // Nest shuts modules down one after the other. The signal lets all of them drain at the same time.
-    asked.addEventListener('abort', () => void this.beforeApplicationShutdown());
+    stopSignal.addEventListener('abort', () => void this.beforeApplicationShutdown());
   }
 
   async beforeApplicationShutdown(): Promise<void> {

@@ -1,2 +1,2 @@
 export { startApi } from './api.ts';
-export { apiModule } from './api.module.ts';
+export { createApiModule } from './api.module.ts';

@@ -1,5 +1,5 @@
 import 'reflect-metadata';
 import { runService } from '@etcd-kloset/platform';
-import { apiModule, startApi } from './index.ts';
+import { createApiModule, startApi } from './index.ts';
 
-await runService('api', apiModule, { createApplication: startApi });
+await runService('api', createApiModule, { createApplication: startApi });

@@ -1,7 +1,7 @@
 import { keys, openQueue, readRequestState, writeRequestState } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { lastDueTime } from './schedules/due-times.ts';
-import { GRACE_MS, scheduledRequestId } from './schedules/start-due-backups.ts';
+import { findLastDueTime } from './schedules/due-times.ts';
+import { GRACE_MS, buildScheduledRequestId } from './schedules/start-due-backups.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
@@ -124,7 +124,7 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     const schedule = { cron: `${now.getUTCMinutes()} * * * *`, timeZone: 'UTC', jitterSeconds: 86_400 };
     const due = new Date(Math.floor(now.getTime() / 60_000) * 60_000);
     await put('ticking', schedule);
-    const request = scheduledRequestId('ticking', due);
+    const request = buildScheduledRequestId('ticking', due);
     await lookSince(
       'ticking',
       due,
@@ -144,7 +144,7 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     const data = { version: 1, request: TICK_REQUEST, cluster: 'late', trigger: 'schedule' } as const;
     // A job that the legacy scheduler queued before an outage.
     await queue.add('request', data, { prevMillis: due.getTime() });
-    const request = scheduledRequestId('late', due);
+    const request = buildScheduledRequestId('late', due);
     await until(
       () => readRequestState(api.boot.redis, request),
       (state) => state?.state === 'accepted',
@@ -158,7 +158,7 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
   it('do not report a punctual job as missed when it is processed again', async () => {
     await put('again', hourly);
     const due = new Date(Date.now() - 2 * GRACE_MS);
-    const request = scheduledRequestId('again', due);
+    const request = buildScheduledRequestId('again', due);
     const { redis } = api.boot;
     await writeRequestState(redis, {
       state: 'accepted',
@@ -202,7 +202,7 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
   it('report a missed backup and catch up once, across replicas', async () => {
     await put('missed', hourly);
     const dayAgo = new Date(Date.now() - 86_400_000);
-    const due = lastDueTime(hourly, new Date(Date.now() - GRACE_MS));
+    const due = findLastDueTime(hourly, new Date(Date.now() - GRACE_MS));
     const [data, ...others] = await lookSince(
       'missed',
       dayAgo,
@@ -211,7 +211,7 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     );
     expect(others).toEqual([]);
     expect(Date.parse(data!.due)).toBeGreaterThanOrEqual(due.getTime());
-    const request = scheduledRequestId('missed', new Date(data!.due));
+    const request = buildScheduledRequestId('missed', new Date(data!.due));
     await until(
       () => readRequestState(api.boot.redis, request),
       (state) => state?.state === 'accepted',

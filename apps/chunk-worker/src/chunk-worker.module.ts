@@ -6,6 +6,6 @@ import { EncryptionProcessor } from './encryption.processor.ts';
 @Module({ providers: [EncryptionProcessor] })
 class ChunkWorkerModule {}
 
-export function chunkWorkerModule(boot: Boot): DynamicModule {
+export function createChunkWorkerModule(boot: Boot): DynamicModule {
   return { module: ChunkWorkerModule, imports: [bootModule(boot)] };
 }

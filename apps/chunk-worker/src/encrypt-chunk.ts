@@ -13,8 +13,8 @@ import {
   type StoredChunk,
 } from '@etcd-kloset/jobs/internal';
 import { type KeyRing, releaseBuffer } from '@etcd-kloset/kloset';
-import { chunkMac, encryptionTarget } from '@etcd-kloset/backup';
-import { WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
+import { computeChunkMac, buildEncryptionTarget } from '@etcd-kloset/backup';
+import { WorkerThreads, buildStagingAad, deriveStagingKey } from '@etcd-kloset/snapshot-io';
 import {
   type Metrics,
   outageError,
@@ -95,13 +95,13 @@ async function encryptStagedChunk(
   if (packedChunk === undefined) return 'lost';
   const { digest, bytes } = await threads.get().encryptPackedChunk({
     bytes: packedChunk,
-    key: stagingKey(ring, cluster, epoch),
-    aad: stagingAad({ ...chunk, kind: 'chunk' }),
-    target: encryptionTarget({ ring, id: cluster }, epoch),
+    key: deriveStagingKey(ring, cluster, epoch),
+    aad: buildStagingAad({ ...chunk, kind: 'chunk' }),
+    target: buildEncryptionTarget({ ring, id: cluster }, epoch),
     level,
   });
   try {
-    const mac = chunkMac({ ring, id: cluster, epoch }, chunk, { digest, size: bytes.length });
+    const mac = computeChunkMac({ ring, id: cluster, epoch }, chunk, { digest, size: bytes.length });
     const encryptedChunk = await staging.replaceBySealed(chunk, bytes, digest, mac);
     releaseBuffer(bytes);
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'seal' });

@@ -3,7 +3,7 @@ import {
   BOOT,
   type Boot,
   QueueProcessor,
-  stagingLimits,
+  getStagingLimits,
   openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
@@ -29,7 +29,7 @@ export class EncryptionProcessor extends QueueProcessor {
       redis,
       stores,
       queues: openPerStoreQueues(boot, putsQueue),
-      staging: new Staging(redis, stagingLimits(config)),
+      staging: new Staging(redis, getStagingLimits(config)),
       storeOutageMs: config.limits.storeOutage,
       threads: createSharedThreadPool(config.workers.chunk.concurrency),
     };

@@ -1,1 +1,1 @@
-export { chunkWorkerModule } from './chunk-worker.module.ts';
+export { createChunkWorkerModule } from './chunk-worker.module.ts';

@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { chunkWorkerModule } from './index.ts';
+import { createChunkWorkerModule } from './index.ts';
 
-await runWorkers('chunk-worker', chunkWorkerModule);
+await runWorkers('chunk-worker', createChunkWorkerModule);

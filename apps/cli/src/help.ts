@@ -1,7 +1,7 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { type CommandDefinition } from './commands/command.ts';
 import { EXIT_CODES } from './commands/exit-codes.ts';
-import { flagName, type Option, OPTION_GROUPS, type OptionGroup, type Options } from './options/option.ts';
+import { toFlagName, type Option, OPTION_GROUPS, type OptionGroup, type Options } from './options/option.ts';
 import { PROGRAM } from './version.ts';
 
 export const PROGRAM_SUMMARY =
@@ -13,9 +13,9 @@ export function groupHeading(group: OptionGroup | undefined): string {
 
 /** Sorts options for display: the command's own options first, then the shared groups. */
 export function sortByGroup(options: Options): [string, Option<unknown>][] {
-  const rank = ({ group }: Option<unknown>): number =>
+  const rankOptionGroup = ({ group }: Option<unknown>): number =>
     group === undefined ? -1 : OPTION_GROUPS.indexOf(group);
-  return Object.entries(options).sort(([, a], [, b]) => rank(a) - rank(b));
+  return Object.entries(options).sort(([, a], [, b]) => rankOptionGroup(a) - rankOptionGroup(b));
 }
 
 /** Returns the summary of a command as a sentence, followed by its details. Each paragraph is one line. */
@@ -47,7 +47,7 @@ export function describeVariables(options: Options): string {
   if (entries.length === 0) return '';
   const exceptions = entries
     .filter(([, { commandLineOnly }]) => commandLineOnly)
-    .map(([key]) => flagName(key));
+    .map(([key]) => toFlagName(key));
   const rule = 'Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE.';
   return exceptions.length === 0 ? rule : `${rule} Command line only: ${exceptions.join(', ')}.`;
 }
@@ -57,7 +57,7 @@ export function formatExamples({ examples }: CommandDefinition, indent: string):
 }
 
 /** The text below the list of commands in `etcd-kloset --help`. */
-export function programFooter(): string {
+export function formatProgramFooter(): string {
   return `
 Run \`${PROGRAM} help COMMAND\` for the options of a command.
 Run \`${PROGRAM} completion bash\` (or zsh, fish) to set up shell completion.

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { NOHUP_VARIABLE } from '@etcd-kloset/snapshot-io';
 import { CliError } from './cli-error.ts';
-import { failureExitCode } from './commands/all-commands.ts';
+import { getFailureExitCode } from './commands/all-commands.ts';
 import { isUnderNohup } from './detect-nohup.ts';
 import { Interrupted } from './interrupted-error.ts';
 import { formatFailure } from './output/failure.ts';
@@ -55,7 +55,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 }
 
 const words = process.argv.slice(2);
-const failure = failureExitCode(words);
+const failure = getFailureExitCode(words);
 
 // If the reader closes the pipe, as `head` does, the command continues and keeps its exit code. Any other
 // error on standard output is a failure. Errors on standard error are ignored, because there is nowhere to

@@ -1,6 +1,6 @@
 import { allCommands, shownCommands } from './commands/all-commands.ts';
-import { flagName } from './options/option.ts';
-import { booleanFlags, resolveOptions, normalizeBooleanFlags } from './options/resolve-options.ts';
+import { toFlagName } from './options/option.ts';
+import { listBooleanFlags, resolveOptions, normalizeBooleanFlags } from './options/resolve-options.ts';
 import { buildProgram } from './program.ts';
 
 /** Parses a command line as `run` does, and returns the option values without running the command. */
@@ -9,7 +9,7 @@ async function parse(
   environment: Record<string, string> = {},
 ): Promise<Record<string, unknown>> {
   let values = {};
-  const words = normalizeBooleanFlags(line.split(' '), booleanFlags(allCommands));
+  const words = normalizeBooleanFlags(line.split(' '), listBooleanFlags(allCommands));
   const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
   await buildProgram(
     (definition, given) => {
@@ -99,7 +99,7 @@ describe('former option names', () => {
   it.each(shownCommands)('are absent from the help of $name', async ({ name, options }) => {
     const flags = (await help(name)).match(/--[a-z-]+/g);
     for (const alias of Object.values(options).flatMap(({ aliases }) => aliases))
-      expect(flags).not.toContain(flagName(alias));
+      expect(flags).not.toContain(toFlagName(alias));
   });
 });
 

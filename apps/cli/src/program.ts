@@ -8,10 +8,10 @@ import {
   formatExamples,
   groupHeading,
   PROGRAM_SUMMARY,
-  programFooter,
+  formatProgramFooter,
   sortByGroup,
 } from './help.ts';
-import { flagName, type Option } from './options/option.ts';
+import { toFlagName, type Option } from './options/option.ts';
 import { PROGRAM, version } from './version.ts';
 
 /** Runs the command that the parser has selected. */
@@ -33,13 +33,15 @@ interface ProgramOutput {
  * @param words the command line. If it starts with a command, only that command is built, which is ten times faster.
  */
 export function buildProgram(invoke: Invoke, output: ProgramOutput, words: readonly string[] = []): Command {
-  const selected = allCommands.find(({ name }) => name.split(' ').every((word, at) => word === words[at]));
+  const selectedCommand = allCommands.find(({ name }) =>
+    name.split(' ').every((word, at) => word === words[at]),
+  );
   const program = applyParserSettings(new Command(PROGRAM), output)
     .description(PROGRAM_SUMMARY)
     .version(`${PROGRAM} ${version}`, '-V, --version', 'print the version')
     .usage('COMMAND [options]')
     .helpCommand('help [COMMAND]', 'print the help of a command')
-    .addHelpText('after', programFooter());
+    .addHelpText('after', formatProgramFooter());
   // Only commands in a help section are listed. The footer mentions `help` and `completion`.
   program.configureHelp({
     ...program.configureHelp(),
@@ -47,14 +49,14 @@ export function buildProgram(invoke: Invoke, output: ProgramOutput, words: reado
     visibleCommands: (command) =>
       new Help().visibleCommands(command).filter((each) => each.helpGroup() !== ''),
   });
-  for (const definition of selected === undefined ? allCommands : [selected]) {
+  for (const definition of selectedCommand === undefined ? allCommands : [selectedCommand]) {
     const words = definition.name.split(' ');
     const command = buildCommand(definition, words.at(-1)!, invoke, output);
-    const top = words.length === 1 ? command : findOrBuildGroup(program, words[0]!, output);
-    if (top !== command) top.addCommand(command);
-    if (top.parent !== null) continue;
+    const topLevelCommand = words.length === 1 ? command : findOrBuildGroup(program, words[0]!, output);
+    if (topLevelCommand !== command) topLevelCommand.addCommand(command);
+    if (topLevelCommand.parent !== null) continue;
     const section = Object.keys(helpSections).find((each) => helpSections[each]!.includes(definition));
-    program.addCommand(section === undefined ? top : top.helpGroup(`${section}:`));
+    program.addCommand(section === undefined ? topLevelCommand : topLevelCommand.helpGroup(`${section}:`));
   }
   return program;
 }
@@ -65,8 +67,8 @@ export function isHelpOrVersion(error: CommanderError): boolean {
 }
 
 function findOrBuildGroup(program: Command, name: string, output: ProgramOutput): Command {
-  const existing = program.commands.find((command) => command.name() === name);
-  if (existing !== undefined) return existing;
+  const existingGroup = program.commands.find((command) => command.name() === name);
+  if (existingGroup !== undefined) return existingGroup;
   const description = commandGroups[name] ?? 'former names of commands that are now under `services`';
   return applyParserSettings(new Command(name), output)
     .summary(description)
@@ -87,15 +89,15 @@ function buildCommand(
       new CommanderOption('-h, --help', 'print this help').helpGroup(`${groupHeading('Output')}:`),
     )
     .addHelpText('after', () => {
-      const variables = new Help().boxWrap(describeVariables(definition.options), helpWidth(output));
+      const variables = new Help().boxWrap(describeVariables(definition.options), getHelpWidth(output));
       return `${variables && `\n${variables}\n`}\nExamples:\n${formatExamples(definition, '  ')}`;
     });
-  for (const { name: argument, about } of definition.arguments) {
-    command.addArgument(new Argument(argument.startsWith('[') ? argument : `<${argument}>`, about));
+  for (const { name: argument, about: description } of definition.arguments) {
+    command.addArgument(new Argument(argument.startsWith('[') ? argument : `<${argument}>`, description));
   }
   for (const [key, option] of sortByGroup(definition.options)) {
-    for (const each of buildOptions(key, option))
-      command.addOption(each.helpGroup(`${groupHeading(option.group)}:`));
+    for (const builtOption of buildOptions(key, option))
+      command.addOption(builtOption.helpGroup(`${groupHeading(option.group)}:`));
   }
   return command.action(async (...actionArguments: unknown[]) => {
     const positional = actionArguments
@@ -111,7 +113,7 @@ function buildCommand(
 function buildOptions(key: string, option: Option<unknown>): CommanderOption[] {
   const { kind, letter, placeholder, hidden, aliases } = option;
   return [key, ...aliases].flatMap((name) => {
-    const flag = flagName(name);
+    const flag = toFlagName(name);
     const flags = letter === undefined || name !== key ? flag : `-${letter}, ${flag}`;
     const commanderOption = new CommanderOption(
       kind === 'flag' ? flags : `${flags} <${placeholder!}>`,
@@ -128,12 +130,12 @@ function buildOptions(key: string, option: Option<unknown>): CommanderOption[] {
   });
 }
 
-function helpWidth({ columns }: ProgramOutput): number {
+function getHelpWidth({ columns }: ProgramOutput): number {
   return Math.min(columns ?? 110, 120);
 }
 
 function applyParserSettings(command: Command, output: ProgramOutput): Command {
-  const width = helpWidth(output);
+  const width = getHelpWidth(output);
   return command
     .exitOverride()
     .showSuggestionAfterError(true)

@@ -7,7 +7,7 @@ import {
   newTimestampedId,
   openOwnerKeys,
   openStore,
-  ownerRing,
+  createOwnerRing,
   putObject,
   readOwnerSecrets,
   readSnapshot,
@@ -273,7 +273,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       { identityFiles: [identity], passphraseFiles: [] },
       () => undefined,
     );
-    const ring = ownerRing(await openOwnerKeys(store, secrets));
+    const ring = createOwnerRing(await openOwnerKeys(store, secrets));
     const own = clusterByName(store, ring, 'prod');
     const { summary, map, record } = await readSnapshot(own, first);
     for (let i = count; i > 0; i--) {

@@ -8,7 +8,7 @@ import {
   encodeWriteTimes,
   openOwnerKeys,
   openStore,
-  ownerRing,
+  createOwnerRing,
   putSegment,
   readOwnerSecrets,
 } from '@etcd-kloset/kloset';
@@ -52,7 +52,9 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     try {
       const store = await openStore(storage);
       const files = { identityFiles: [path.join(folder, 'me.key')], passphraseFiles: [] };
-      const ring = ownerRing(await openOwnerKeys(store, await readOwnerSecrets(files, () => undefined)));
+      const ring = createOwnerRing(
+        await openOwnerKeys(store, await readOwnerSecrets(files, () => undefined)),
+      );
       const rows: Buffer[] = [];
       const to = written.at(-1)!.revision;
       for await (const { revision, events } of client.watch({ from: BigInt(first.revision + 1) })) {

@@ -2,12 +2,12 @@ import { type Readable } from 'node:stream';
 import { createInterface } from 'node:readline/promises';
 import { printable } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
-import { allCommands, failureExitCode } from './commands/all-commands.ts';
+import { allCommands, getFailureExitCode } from './commands/all-commands.ts';
 import { type CommandDefinition, type CommandOutcome } from './commands/command.ts';
 import { Interrupted } from './interrupted-error.ts';
-import { type Options, variableName } from './options/option.ts';
+import { type Options, toVariableName } from './options/option.ts';
 import {
-  booleanFlags,
+  listBooleanFlags,
   type Environment,
   type ResolvedOptions,
   resolveOptions,
@@ -52,9 +52,9 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     positional: readonly string[],
   ): Promise<void> => {
     const environment = await addHostConfiguration(definition, parsedCommand, host.environment);
-    const resolved = resolveOptions(definition.options, parsedCommand, environment);
-    json = resolved.values['json'] === true;
-    const { values, sourceOf } = await resolveKeys(resolved, environment, signal);
+    const resolvedOptions = resolveOptions(definition.options, parsedCommand, environment);
+    json = resolvedOptions.values['json'] === true;
+    const { values, sourceOf } = await resolveKeys(resolvedOptions, environment, signal);
     const report = await createReporter({
       stdout,
       stderr,
@@ -83,7 +83,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   };
   const program = buildProgram(runAction, output, words);
   try {
-    await program.parseAsync(normalizeBooleanFlags(words, booleanFlags(allCommands)), { from: 'user' });
+    await program.parseAsync(normalizeBooleanFlags(words, listBooleanFlags(allCommands)), { from: 'user' });
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) {
@@ -106,7 +106,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     host.onFailure?.(error);
     errors.write(formatFailure(error, json, adviseOnFailure?.()));
     const code = exitCodeForError(error);
-    return code === 1 ? failureExitCode(words) : code;
+    return code === 1 ? getFailureExitCode(words) : code;
   }
 }
 
@@ -123,7 +123,7 @@ async function addHostConfiguration(
   environment: Environment,
 ): Promise<Environment> {
   const namesStore =
-    parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[variableName('store')]);
+    parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toVariableName('store')]);
   if (options['store']?.required !== true || namesStore) return environment;
   const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
   // The storage and HTTP libraries read their credentials and proxies from the process.
@@ -137,14 +137,15 @@ async function resolveKeys(
   environment: Environment,
   signal: AbortSignal,
 ): Promise<ResolvedOptions<Options>> {
-  const withKeys =
+  const optionsWithKeys =
     resolved.values['keyCommand'] === undefined
       ? resolved
       : await (await import('./store/key-command.ts')).addKeysFromCommand(resolved, environment, signal);
-  const isGiven = (key: string): boolean => ((withKeys.values[key] ?? []) as readonly string[]).length > 0;
+  const isGiven = (key: string): boolean =>
+    ((optionsWithKeys.values[key] ?? []) as readonly string[]).length > 0;
   return isGiven('keyFile') || isGiven('toKeyFile')
-    ? (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(withKeys)
-    : withKeys;
+    ? (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(optionsWithKeys)
+    : optionsWithKeys;
 }
 
 /** Prompts go to standard error, so that they are visible when standard output is redirected. */
@@ -166,7 +167,7 @@ function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => P
 
 /** Whether errors must be printed as JSON. This must also work for a command line that cannot be parsed. */
 export function wantsJson(words: readonly string[], environment: Environment): boolean {
-  return words.includes('--json') || /^(1|true|yes|on)$/i.test(environment[variableName('json')] ?? '');
+  return words.includes('--json') || /^(1|true|yes|on)$/i.test(environment[toVariableName('json')] ?? '');
 }
 
 /** Returns the leading words that name a command. */

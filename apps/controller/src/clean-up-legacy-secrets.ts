@@ -1,7 +1,7 @@
 import { type KlosetApi } from './api/kloset-api.ts';
 import { type KubeClient } from './kube/kube-client.ts';
 import { DECLARED } from './targets/cluster-declaration.ts';
-import { readSecret, secretPath } from './secrets/read-secrets.ts';
+import { readSecret, buildSecretPath } from './secrets/read-secrets.ts';
 
 /**
  * Earlier releases copied each cluster's credentials into Secrets that the services mount. This removes the entries of
@@ -30,12 +30,13 @@ export class LegacySecrets {
   }
 
   async round(): Promise<void> {
-    const before = this.#migrated;
+    const previouslyMigrated = this.#migrated;
     const views = await this.#api.clusters(DECLARED);
     this.#migrated = new Set(
       views.flatMap(({ name, credentialsTag }) => (credentialsTag === undefined ? [] : name)),
     );
-    const isObsolete = (cluster: string): boolean => before.has(cluster) && this.#migrated.has(cluster);
+    const isObsolete = (cluster: string): boolean =>
+      previouslyMigrated.has(cluster) && this.#migrated.has(cluster);
     for (const name of this.#names) {
       const secret = await readSecret(this.#kube, this.#namespace, name);
       const entries = Object.entries(secret?.data ?? {});
@@ -43,7 +44,7 @@ export class LegacySecrets {
         ([file]) => !isObsolete(file.replace(/\.(secrets\.yaml|[^.]+)$/, '')),
       );
       if (keptEntries.length < entries.length)
-        await this.#kube.replace(secretPath(this.#namespace, name), {
+        await this.#kube.replace(buildSecretPath(this.#namespace, name), {
           ...secret,
           data: Object.fromEntries(keptEntries),
         });

@@ -4,7 +4,7 @@ import { type WatchedObjects, watchObjects } from './kube/watch-objects.ts';
 import { type KubeObject } from './kube/kube-object.ts';
 import { type BackupRun } from './resources/backup-run.ts';
 import { type BackupTarget } from './resources/backup-target.ts';
-import { resourcePath } from './resources/api-group.ts';
+import { buildResourcePath } from './resources/api-group.ts';
 
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -49,18 +49,18 @@ export function watchManagementCluster(
   const identifyNow = async (): Promise<string> =>
     (await kube.get<KubeObject>('/api/v1/namespaces/kube-system')).metadata.uid!;
   let id: string | undefined;
-  const watch = <Item extends KubeObject>(
+  const watchResource = <Item extends KubeObject>(
     plural: 'backuptargets' | 'backupruns',
     onChange: () => void,
-  ): WatchedObjects<Item> => watchObjects<Item>(kube, resourcePath(plural), { onChange, onError });
-  const targets = watch<BackupTarget>('backuptargets', onTargets);
-  const runs = watch<BackupRun>('backupruns', onRuns);
+  ): WatchedObjects<Item> => watchObjects<Item>(kube, buildResourcePath(plural), { onChange, onError });
+  const targets = watchResource<BackupTarget>('backuptargets', onTargets);
+  const runs = watchResource<BackupRun>('backupruns', onRuns);
   return {
     name,
     kube,
     async identify() {
-      const current = await identifyNow();
-      return (id ??= current);
+      const currentIdentity = await identifyNow();
+      return (id ??= currentIdentity);
     },
     identifyNow,
     targets,

@@ -26,16 +26,16 @@ export class NamespaceBudget {
   /** @returns false if the namespace must wait */
   take(namespace: string, now = performance.now()): boolean {
     const limit = this.#perMinute(namespace);
-    const { tokens, at } = this.#buckets.get(namespace) ?? { tokens: limit, at: now };
-    const available = Math.min(limit, tokens + ((now - at) / MINUTE_MS) * limit);
-    if (available < 1) return false;
-    this.#buckets.set(namespace, { tokens: available - 1, at: now });
+    const { tokens, at: updatedAt } = this.#buckets.get(namespace) ?? { tokens: limit, at: now };
+    const availableTokens = Math.min(limit, tokens + ((now - updatedAt) / MINUTE_MS) * limit);
+    if (availableTokens < 1) return false;
+    this.#buckets.set(namespace, { tokens: availableTokens - 1, at: now });
     return true;
   }
 
   /** Forgets the namespaces whose budget is full again. */
   prune(now = performance.now()): void {
-    for (const [namespace, { at }] of this.#buckets)
-      if (now - at > MINUTE_MS) this.#buckets.delete(namespace);
+    for (const [namespace, { at: updatedAt }] of this.#buckets)
+      if (now - updatedAt > MINUTE_MS) this.#buckets.delete(namespace);
   }
 }

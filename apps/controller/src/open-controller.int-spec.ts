@@ -9,7 +9,7 @@ import { configurationFrom, createHealthRegistry, createLogger } from '@etcd-klo
 import { KubeClient } from './kube/kube-client.ts';
 import { KubeconfigFile } from './kube/kubeconfig.ts';
 import { type Controller, openController } from './open-controller.ts';
-import { resourcePath } from './resources/api-group.ts';
+import { buildResourcePath } from './resources/api-group.ts';
 import { FakeKube } from './spec-support/fake-kube.ts';
 
 describe('a controller with several management clusters', () => {
@@ -74,7 +74,7 @@ describe('a controller with several management clusters', () => {
     };
     await untilConnected('home');
     expect(await health.ready()).toMatchObject({ status: 'ok' });
-    const target = resourcePath('backuptargets', { namespace: 'shop', name: 'web' });
+    const target = buildResourcePath('backuptargets', { namespace: 'shop', name: 'web' });
     kube.put(target, { spec: { store: 'main', endpoints: [] } });
     while (kube.get(target)?.status === undefined) await sleep(20);
     kube.remove(target);

@@ -5,7 +5,7 @@ import {
   type Configuration,
   type ControllerConfig,
   type createHealthRegistry,
-  keepRunning,
+  startBackgroundLoop,
   type Logger,
   readSecretSync,
 } from '@etcd-kloset/platform';
@@ -81,15 +81,17 @@ export function openController({
     );
   const apiKey = readSecretSync(config.apiKeyFile, 'controller.apiKeyFile');
   const api = createKlosetApi(config.apiUrl, apiKey);
-  const home = openHomeCluster(config);
-  const legacy =
+  const homeCluster = openHomeCluster(config);
+  const legacySecrets =
     config.secrets.length === 0
       ? undefined
-      : new LegacySecrets(home, api, config.namespace ?? readPodNamespace(), config.secrets);
+      : new LegacySecrets(homeCluster, api, config.namespace ?? readPodNamespace(), config.secrets);
   const cleanup =
-    legacy &&
-    keepRunning({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () => legacy.round());
-  const runningLoops = createManagementClients(config, home).map(([name, kube]) =>
+    legacySecrets &&
+    startBackgroundLoop({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () =>
+      legacySecrets.round(),
+    );
+  const runningLoops = createManagementClients(config, homeCluster).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),
   );
   const controller: Controller = {
@@ -97,13 +99,13 @@ export function openController({
       return runningLoops.map((each) => each.state());
     },
     get counts() {
-      const sum = (state: keyof TargetReconciler['counts']): number =>
+      const sumCounts = (state: keyof TargetReconciler['counts']): number =>
         this.managements.reduce((total, { counts }) => total + counts[state], 0);
-      return { ready: sum('ready'), 'not-ready': sum('not-ready') };
+      return { ready: sumCounts('ready'), 'not-ready': sumCounts('not-ready') };
     },
     async close() {
       await Promise.all([cleanup?.stop(), ...runningLoops.map((each) => each.stop())]);
-      await home.close();
+      await homeCluster.close();
     },
   };
   // One working management cluster makes the controller ready. Metrics and logs report the others.
@@ -137,7 +139,7 @@ function startReconcileLoops({
   apiKey,
   log,
 }: ManagementOptions): Background & { state(): ManagementState } {
-  const task = (description: string, everyMs: number) => ({
+  const buildTaskOptions = (description: string, everyMs: number) => ({
     name: name === undefined ? description : `${description} of ${name}`,
     log,
     everyMs,
@@ -171,12 +173,12 @@ function startReconcileLoops({
     config.rules,
   );
   const discovery = new Discovery(management, config.discover, log);
-  const notListed = new Error('The BackupTargets have not been reconciled yet.');
-  let failure: Error | undefined = notListed;
-  const targets = keepRunning(task('targets', TARGETS_INTERVAL_MS), async (signal) => {
+  const notReconciledError = new Error('The BackupTargets have not been reconciled yet.');
+  let failure: Error | undefined = notReconciledError;
+  const targets = startBackgroundLoop(buildTaskOptions('targets', TARGETS_INTERVAL_MS), async (signal) => {
     try {
       await targetReconciler.round();
-      failure = targetReconciler.isConnected ? undefined : notListed;
+      failure = targetReconciler.isConnected ? undefined : notReconciledError;
     } catch (error) {
       failure = error instanceof Error ? error : new Error(String(error));
       throw error;
@@ -188,8 +190,10 @@ function startReconcileLoops({
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }
   });
-  const runs = keepRunning(task('runs', RUNS_INTERVAL_MS), () => runReconciler.round());
-  const discoveryLoop = keepRunning(task('discovery', DISCOVERY_INTERVAL_MS), () => discovery.round());
+  const runs = startBackgroundLoop(buildTaskOptions('runs', RUNS_INTERVAL_MS), () => runReconciler.round());
+  const discoveryLoop = startBackgroundLoop(buildTaskOptions('discovery', DISCOVERY_INTERVAL_MS), () =>
+    discovery.round(),
+  );
   return {
     state: () => ({
       name,

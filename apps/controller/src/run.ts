@@ -8,7 +8,7 @@ import {
   loadConfiguration,
   startOpsServer,
   startTelemetry,
-  whenAborted,
+  waitForAbort,
 } from '@etcd-kloset/platform';
 import { stringify } from 'yaml';
 import { findTargets } from './discovery/find-targets.ts';
@@ -55,7 +55,7 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   telemetry.metrics.managementClusterUp.observe(observeManagements(({ isConnected }) => Number(isConnected)));
   telemetry.metrics.discoverySkipped.observe(observeManagements(({ skipped }) => skipped.length));
   log.info('Started.', { configuration: config.file ?? 'none', api: config.controller.apiUrl });
-  await whenAborted(stop.asked);
+  await waitForAbort(stop.asked);
   await controller.close();
   await ops.close();
   await telemetry.shutdown();
@@ -69,9 +69,9 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
 async function formatDiscoveredTargets(config: ControllerConfig): Promise<string> {
   const documents: string[] = [];
   for (const [name, kube] of createManagementClients(config, openHomeCluster(config))) {
-    const { targets, skipped } = await findTargets(kube, config.discover);
+    const { targets, skipped: skippedObjects } = await findTargets(kube, config.discover);
     const heading = `# ${targets.length} found${name === undefined ? '' : ` in ${name}`}\n`;
-    const skippedLines = skipped.map(
+    const skippedLines = skippedObjects.map(
       ({ object, reason }) => `# skipped ${object}: ${reason.replaceAll('\n', ' ')}\n`,
     );
     documents.push([heading, ...skippedLines].join(''), ...targets.map((target) => stringify(target)));

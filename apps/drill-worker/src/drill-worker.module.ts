@@ -6,6 +6,6 @@ import { DrillProcessor } from './drill.processor.ts';
 @Module({ providers: [DrillProcessor] })
 class DrillWorkerModule {}
 
-export function drillWorkerModule(boot: Boot): DynamicModule {
+export function createDrillWorkerModule(boot: Boot): DynamicModule {
   return { module: DrillWorkerModule, imports: [bootModule(boot)] };
 }

@@ -7,8 +7,8 @@ import {
   QueueProcessor,
   type Rounds,
   isStoreOutage,
-  keepRunning,
-  outageDeadline,
+  startBackgroundLoop,
+  resolveOutageDeadline,
   outageError,
   openPerStoreQueues,
   startQueueWorker,
@@ -36,7 +36,7 @@ export class DrillProcessor extends QueueProcessor {
       return await drillCluster(this.boot, await findDrillTools({ etcd, etcdutl }, signal), job.data, signal);
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw outageError(error, await outageDeadline(job, limits.storeOutage));
+      throw outageError(error, await resolveOutageDeadline(job, limits.storeOutage));
     }
   }
 
@@ -51,7 +51,7 @@ export class DrillProcessor extends QueueProcessor {
         advice: 'Set stores.NAME.identityFile or stores.NAME.passphraseFile for this service.',
       });
     }
-    const scheduler = keepRunning({ name: 'drills', log, everyMs: SCHEDULE_INTERVAL_MS }, () =>
+    const scheduler = startBackgroundLoop({ name: 'drills', log, everyMs: SCHEDULE_INTERVAL_MS }, () =>
       this.#schedule(names),
     );
     this.#scheduler = scheduler;
@@ -77,10 +77,10 @@ export class DrillProcessor extends QueueProcessor {
 
   async #schedule(names: readonly string[]): Promise<void> {
     if (names.length === 0 || !(await this.#hasTools())) return;
-    const active = names.filter((name) => !this.boot.stores.config(name).maintenance.paused);
+    const activeStores = names.filter((name) => !this.boot.stores.config(name).maintenance.paused);
     // One store that fails, or whose key file is missing, must not stop the drills of the others.
     const results = await Promise.allSettled(
-      active.map((name) => queueNextDrill(this.boot, this.#queues.of(name), name)),
+      activeStores.map((name) => queueNextDrill(this.boot, this.#queues.of(name), name)),
     );
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }

@@ -1,1 +1,1 @@
-export { drillWorkerModule } from './drill-worker.module.ts';
+export { createDrillWorkerModule } from './drill-worker.module.ts';

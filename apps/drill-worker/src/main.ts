@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { drillWorkerModule } from './index.ts';
+import { createDrillWorkerModule } from './index.ts';
 
-await runWorkers('drill-worker', drillWorkerModule);
+await runWorkers('drill-worker', createDrillWorkerModule);

@@ -34,17 +34,18 @@ export async function queueNextDrill(
   const dueDrills: { readonly folder: string; readonly at: number }[] = [];
   const now = Date.now();
   for (const folder of await listClusterIds(openedStore.store)) {
-    const last =
+    const lastDrill =
       drills.get(folder) ?? (await readLastDrillReport(openedStore, folder, names.get(folder) ?? folder));
-    if (last !== undefined && !drills.has(folder)) await recordDrill(redis, name, folder, last);
-    const every = openedStore.config.maintenance.drillEvery;
-    const pause = last?.passed === false ? Math.min(every, RETRY_FAILED_AFTER_MS) : every;
-    const at = last === undefined ? 0 : Date.parse(last.at) + pause;
-    if (at <= now && !(await isRunningOrRecentlyTried(queue, folder, now))) dueDrills.push({ folder, at });
+    if (lastDrill !== undefined && !drills.has(folder)) await recordDrill(redis, name, folder, lastDrill);
+    const intervalMs = openedStore.config.maintenance.drillEvery;
+    const pause = lastDrill?.passed === false ? Math.min(intervalMs, RETRY_FAILED_AFTER_MS) : intervalMs;
+    const dueAtMs = lastDrill === undefined ? 0 : Date.parse(lastDrill.at) + pause;
+    if (dueAtMs <= now && !(await isRunningOrRecentlyTried(queue, folder, now)))
+      dueDrills.push({ folder, at: dueAtMs });
   }
-  const [next] = dueDrills.sort((a, b) => a.at - b.at);
-  if (next === undefined) return;
-  const { folder } = next;
+  const [nextDrill] = dueDrills.sort((a, b) => a.at - b.at);
+  if (nextDrill === undefined) return;
+  const { folder } = nextDrill;
   const job: DrillJob = { version: 1, store: name, cluster: names.get(folder) ?? folder, folder };
   await addUniqueJob(queue, folder, job);
 }
@@ -78,13 +79,13 @@ async function readLastDrillReport(
     isDrillReport,
   );
   if (drill === undefined || !isDrillReport(drill)) return undefined;
-  const { snapshot, passed, time: at, recoveryMs, code, message } = drill;
+  const { snapshot, passed, time: drillTime, recoveryMs, code, message } = drill;
   const error = code === undefined || message === undefined ? {} : { error: { code, message } };
   return {
     cluster,
     snapshot,
     passed,
-    at,
+    at: drillTime,
     ...(recoveryMs === undefined ? {} : { recoveryMs }),
     ...error,
   };

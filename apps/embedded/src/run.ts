@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { apiModule, startApi } from '@etcd-kloset/api';
-import { chunkWorkerModule } from '@etcd-kloset/chunk-worker';
-import { drillWorkerModule } from '@etcd-kloset/drill-worker';
-import { followerModule } from '@etcd-kloset/follower';
+import { createApiModule, startApi } from '@etcd-kloset/api';
+import { createChunkWorkerModule } from '@etcd-kloset/chunk-worker';
+import { createDrillWorkerModule } from '@etcd-kloset/drill-worker';
+import { createFollowerModule } from '@etcd-kloset/follower';
 import {
   type Configuration,
   countBuffersAsHeap,
@@ -15,9 +15,9 @@ import {
   logStartup,
   combineModules,
 } from '@etcd-kloset/platform';
-import { snapshotWorkerModule } from '@etcd-kloset/snapshot-worker';
-import { storageWriterModule } from '@etcd-kloset/storage-writer';
-import { maintenanceModule } from '@etcd-kloset/store-keeper';
+import { createSnapshotWorkerModule } from '@etcd-kloset/snapshot-worker';
+import { createStorageWriterModule } from '@etcd-kloset/storage-writer';
+import { createMaintenanceModule } from '@etcd-kloset/store-keeper';
 import { type INestApplication } from '@nestjs/common';
 import { buildConfiguration, type Configured } from './configure/configure.ts';
 import { type Demo } from './demo/demo.ts';
@@ -43,14 +43,14 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
     if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(state, printToStderr);
     const loadConfiguration = (): Promise<Configured> =>
       buildConfiguration({ config: demo?.config, ...options }, state, env);
-    const configured = await loadConfiguration();
-    await withRedis(configured, state, env, (redis) => {
+    const configuration = await loadConfiguration();
+    await withRedis(configuration, state, env, (redis) => {
       const reload = async (): Promise<Configuration> => {
         const { config } = await loadConfiguration();
         return config.redis.source === 'default' ? { ...config, redis } : config;
       };
       return runServicesUntilStopped(
-        { ...configured, config: { ...configured.config, redis } },
+        { ...configuration, config: { ...configuration.config, redis } },
         reload,
         env,
         demo,
@@ -97,13 +97,13 @@ async function runServicesUntilStopped(
   const boot = await createServiceInfrastructure({ service: 'embedded', config: configured.config, env });
   installSignalAndCrashHandlers(boot, { reload: reloadOnChange(boot, reload) });
   const combinedModule = combineModules(
-    apiModule,
-    snapshotWorkerModule,
-    chunkWorkerModule,
-    storageWriterModule,
-    maintenanceModule,
-    drillWorkerModule,
-    followerModule,
+    createApiModule,
+    createSnapshotWorkerModule,
+    createChunkWorkerModule,
+    createStorageWriterModule,
+    createMaintenanceModule,
+    createDrillWorkerModule,
+    createFollowerModule,
   );
   const runningService = await startService(boot, combinedModule, startApi);
   // There is no application if shutdown was requested while waiting for Redis.

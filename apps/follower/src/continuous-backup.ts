@@ -24,7 +24,7 @@ import {
   type Background,
   type Boot,
   resolveConnection,
-  keepRunning,
+  startBackgroundLoop,
   PlatformError,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
@@ -94,11 +94,11 @@ export function startContinuousBackup(
     );
   };
 
-  let failed: { readonly at: number; readonly error: unknown } | undefined;
+  let lastFailure: { readonly at: number; readonly error: unknown } | undefined;
   const takeBaseSnapshot = async (revision: number, signal: AbortSignal): Promise<SnapshotSummary> => {
     signal.throwIfAborted();
-    if (failed !== undefined && Date.now() - failed.at < BACKUP_PAUSE_MS) throw failed.error;
-    failed = undefined;
+    if (lastFailure !== undefined && Date.now() - lastFailure.at < BACKUP_PAUSE_MS) throw lastFailure.error;
+    lastFailure = undefined;
     try {
       // Emit the gap first, because it can no longer be detected once the backup exists.
       await unlessAborted(lastReport, signal);
@@ -108,7 +108,7 @@ export function startContinuousBackup(
         ? summary
         : await requestBackupAndWait(boot, name, withClusterInStore, signal);
     } catch (error) {
-      if (!signal.aborted) failed = { at: Date.now(), error };
+      if (!signal.aborted) lastFailure = { at: Date.now(), error };
       throw error;
     }
   };
@@ -117,7 +117,7 @@ export function startContinuousBackup(
   const alerts = new MassDeletionAlerts(boot, cluster, withClusterInStore);
   void resumeLimiters[store]!(() => alerts.check());
 
-  return keepRunning({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
+  return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
       connection: loadEtcdConnection,
       inStore: withClusterInStore,

@@ -6,6 +6,6 @@ import { FollowerService, REBALANCE_INTERVAL } from './follower.service.ts';
 @Module({ providers: [FollowerService, { provide: REBALANCE_INTERVAL, useValue: 10_000 }] })
 class FollowerModule {}
 
-export function followerModule(boot: Boot): DynamicModule {
+export function createFollowerModule(boot: Boot): DynamicModule {
   return { module: FollowerModule, imports: [bootModule(boot)] };
 }

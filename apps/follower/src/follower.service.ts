@@ -11,7 +11,7 @@ import {
 import {
   type Background,
   type Boot,
-  keepRunning,
+  startBackgroundLoop,
   type RegisteredCluster,
   BOOT,
   type Rounds,
@@ -68,7 +68,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     this.#boot = boot;
     this.#intervalMs = intervalMs;
     this.#sharing = {
-      memoryBudget: new SharedMemoryBudget(SHARE_OF_MEMORY * memoryLimit()),
+      memoryBudget: new SharedMemoryBudget(SHARE_OF_MEMORY * getMemoryLimit()),
       backupLimiter: createLimiter(BACKUPS_AT_ONCE),
       extraBaseLimiter: createLimiter(EXTRA_BASES_AT_ONCE),
       resumeLimiters: Object.fromEntries(
@@ -80,8 +80,9 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   onApplicationBootstrap(): void {
     const { log, stop } = this.#boot;
     if (stop.asked.aborted) return;
-    this.#rounds = keepRunning({ name: 'followed clusters', log, everyMs: this.#intervalMs }, (signal) =>
-      this.#rebalance(signal),
+    this.#rounds = startBackgroundLoop(
+      { name: 'followed clusters', log, everyMs: this.#intervalMs },
+      (signal) => this.#rebalance(signal),
     );
     stop.asked.addEventListener('abort', () => void this.beforeApplicationShutdown());
   }
@@ -94,10 +95,10 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   async #rebalance(signal: AbortSignal): Promise<void> {
     const { registry, stores } = this.#boot;
     const allClusters = await unlessAborted(registry.list(), signal);
-    const enabled = allClusters.filter(
+    const enabledClusters = allClusters.filter(
       ({ store, followSeconds }) => followSeconds !== undefined && stores.can(store, 'backup'),
     );
-    const enabledByName = new Map(enabled.map((cluster) => [cluster.name, cluster]));
+    const enabledByName = new Map(enabledClusters.map((cluster) => [cluster.name, cluster]));
     const assignedClusters = await this.#claimClusterShare([...enabledByName.keys()]);
     for (const [name, { cluster }] of this.#runningClusters) {
       if (!assignedClusters.includes(name) || !isDeepStrictEqual(cluster, enabledByName.get(name)))
@@ -116,9 +117,9 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   /** Stops a cluster in the background, because storing its buffered changes can take long. */
   #stopCluster(name: string, currentStore: string | undefined): void {
     const { fastRedis, log } = this.#boot;
-    const { cluster, following } = this.#runningClusters.get(name)!;
+    const { cluster, following: continuousBackup } = this.#runningClusters.get(name)!;
     this.#runningClusters.delete(name);
-    const stopping = following
+    const stopPromise = continuousBackup
       .stop()
       .then(async () => {
         if (currentStore !== cluster.store) await deleteFollowerPosition(fastRedis, cluster.store, name);
@@ -130,7 +131,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
         this.#stopping.delete(name);
         this.#rounds?.wake();
       });
-    this.#stopping.set(name, stopping);
+    this.#stopping.set(name, stopPromise);
   }
 
   async #claimClusterShare(clusters: readonly string[]): Promise<readonly string[]> {
@@ -168,7 +169,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
 }
 
 /** The memory limit of the container, or else the machine's memory. */
-function memoryLimit(): number {
+function getMemoryLimit(): number {
   const limit = process.constrainedMemory();
   return limit > 0 ? Math.min(limit, totalmem()) : totalmem();
 }

@@ -1,1 +1,1 @@
-export { followerModule } from './follower.module.ts';
+export { createFollowerModule } from './follower.module.ts';

@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { followerModule } from './index.ts';
+import { createFollowerModule } from './index.ts';
 
-await runWorkers('follower', followerModule);
+await runWorkers('follower', createFollowerModule);

@@ -38,8 +38,11 @@ export class MassDeletionAlerts {
   /** Call this after a segment was stored. */
   onSegment(activity: readonly SegmentActivity[] = []): void {
     const deletions = activity.filter(({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind));
-    const oldest = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
-    this.#recentActivity = [...this.#recentActivity.filter(({ minute }) => minute >= oldest), ...deletions];
+    const oldestMinute = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
+    this.#recentActivity = [
+      ...this.#recentActivity.filter(({ minute }) => minute >= oldestMinute),
+      ...deletions,
+    ];
     const total = this.#recentActivity.reduce((sum, { deleted }) => sum + deleted, 0);
     // The removal of a namespace is no news if it has been terminating for hours, which only the longer period shows.
     if (activity.some(hasNamespaceDeletion)) this.#markUnchecked(Date.now() - MASS_DELETION_OPEN_MS);
@@ -91,8 +94,8 @@ export class MassDeletionAlerts {
     await recordMassDeletion(redis, store, { ...deletions.at(-1)!, cluster, earlier: earlierDeletions });
     for (const deletion of deletions) {
       const data = { ...deletion, cluster, store };
-      const emitted = await emitOnce(redis, 'cluster.mass-deletion', data);
-      if (emitted !== undefined) log.warn('An unusual number of keys was deleted.', data);
+      const wasEmitted = await emitOnce(redis, 'cluster.mass-deletion', data);
+      if (wasEmitted !== undefined) log.warn('An unusual number of keys was deleted.', data);
     }
   }
 }

@@ -12,7 +12,7 @@ export function createSegmentReplicator(
   { config, log, stores }: Pick<Boot, 'config' | 'log' | 'stores'>,
   { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
 ): (cluster: Cluster, id: string) => void {
-  const running = new Map<string, number>();
+  const runningCounts = new Map<string, number>();
   const unavailableTargets = new Set<string>();
   const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
     try {
@@ -31,11 +31,13 @@ export function createSegmentReplicator(
     }
   };
   return (cluster, id) => {
-    for (const to of config.stores[store]?.replicateTo ?? []) {
-      const count = running.get(to) ?? 0;
+    for (const targetStore of config.stores[store]?.replicateTo ?? []) {
+      const count = runningCounts.get(targetStore) ?? 0;
       if (count >= MAX_RUNNING_COPIES) continue;
-      running.set(to, count + 1);
-      void copySegmentToTarget(to, cluster, id).finally(() => running.set(to, running.get(to)! - 1));
+      runningCounts.set(targetStore, count + 1);
+      void copySegmentToTarget(targetStore, cluster, id).finally(() =>
+        runningCounts.set(targetStore, runningCounts.get(targetStore)! - 1),
+      );
     }
   };
 }

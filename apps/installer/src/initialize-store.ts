@@ -75,13 +75,13 @@ async function isInitialized(
   { secretNames }: StoreSetup,
 ): Promise<boolean> {
   const names = [secretNames.writer, secretNames.maintenance];
-  const missing: string[] = [];
-  for (const name of names) if ((await secrets.read(name)) === undefined) missing.push(name);
+  const missingFiles: string[] = [];
+  for (const name of names) if ((await secrets.read(name)) === undefined) missingFiles.push(name);
   if (await hasStore(storage)) {
-    if (missing.length > 0) throw keysMissingError(storage, missing);
+    if (missingFiles.length > 0) throw keysMissingError(storage, missingFiles);
     return true;
   }
-  if (missing.length === names.length) return false;
+  if (missingFiles.length === names.length) return false;
   throw new InstallerError(
     'installer.store-missing',
     `There is no store in ${storage.url}, but this namespace has Secrets with the keys of an earlier store.`,

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { configuredStorageOptions, loadConfiguration } from '@etcd-kloset/platform';
+import { buildConfiguredStorageOptions, loadConfiguration } from '@etcd-kloset/platform';
 import { openStorageWithRetry } from '@etcd-kloset/storage';
 import { InstallerError } from './errors.ts';
 import { initializeStore } from './initialize-store.ts';
@@ -57,7 +57,7 @@ export async function setUp(
     );
   const storage = await openStorageWithRetry(
     store.url,
-    { ...configuredStorageOptions(store), create: true },
+    { ...buildConfiguredStorageOptions(store), create: true },
     { giveUpAfterMs: RETRY_TIMEOUT_MS, onRetry: ({ error }) => log(`${error.message} Trying again.`) },
   );
   try {

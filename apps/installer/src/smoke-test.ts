@@ -37,23 +37,24 @@ export async function runSmokeTest(
   log('ok      The API accepts the admin key.');
   if (clusters.length === 0) log('skipped No backup was tested, because the configuration has no cluster.');
   let allPassed = true;
-  const report = (subject: string, { passed, detail }: Outcome): void => {
+  const reportCheck = (subject: string, { passed, detail }: Outcome): void => {
     log(`${passed ? 'ok     ' : 'FAILED '} ${subject}: ${detail}`);
     allPassed &&= passed;
   };
   const sheets: string[] = [];
   for (const cluster of clusters) {
     const { snapshot, ...outcome } = await testClusterBackup(client, cluster, retryTimeoutMs);
-    report(`Backup of ${cluster}`, outcome);
+    reportCheck(`Backup of ${cluster}`, outcome);
     if (snapshot === undefined) continue;
     const params = { path: { snapshot }, query: { cluster } };
     if (cluster === kubeadmCluster) {
       const { attachments } = await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }));
-      report(`Host files of ${cluster}`, checkHostFiles(attachments.map(({ name }) => name)));
+      reportCheck(`Host files of ${cluster}`, checkHostFiles(attachments.map(({ name }) => name)));
     }
     sheets.push((await bodyOf(client.GET('/v1/snapshots/{snapshot}/recovery', { params }))).sheet);
   }
-  for (const name of webhooks) report(`Notification to ${name}`, await testWebhookDelivery(client, name));
+  for (const name of webhooks)
+    reportCheck(`Notification to ${name}`, await testWebhookDelivery(client, name));
   for (const sheet of sheets) log(`\n${sheet}`);
   return allPassed;
 }

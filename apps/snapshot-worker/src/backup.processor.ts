@@ -13,7 +13,7 @@ import {
   type CopyQueues,
   QueueProcessor,
   openCopyQueues,
-  stagingLimits,
+  getStagingLimits,
   startQueueWorker,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -40,7 +40,7 @@ export class BackupProcessor extends QueueProcessor {
       registry,
       stores,
       telemetry,
-      staging: new Staging(redis, stagingLimits(config)),
+      staging: new Staging(redis, getStagingLimits(config)),
       chunks: openQueue(redis, CHUNKS_QUEUE, {
         telemetry: telemetry.bullmq,
         onError: (error) => log.warn('A queue reported an error.', { queue: CHUNKS_QUEUE, error }),

@@ -11,15 +11,15 @@ import {
   type SealJob,
   Staging,
 } from '@etcd-kloset/jobs/internal';
-import { type Cluster, createMasterBundle, ownerRing } from '@etcd-kloset/kloset';
-import { chunkMac, encryptionTarget } from '@etcd-kloset/backup';
+import { type Cluster, createMasterBundle, createOwnerRing } from '@etcd-kloset/kloset';
+import { computeChunkMac, buildEncryptionTarget } from '@etcd-kloset/backup';
 import { type ChunkJob, crc32c, WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { createRemoteSink, type RemoteSinkOptions } from './chunk-sinks.ts';
 
 const CHUNK = 65_536;
 const content = randomBytes(CHUNK);
-const ring = ownerRing(createMasterBundle());
+const ring = createOwnerRing(createMasterBundle());
 const cluster = { ring, id: ring.clusterIdOf('prod') } as Pick<Cluster, 'ring' | 'id'> as Cluster;
 
 await describeWith(requireRedis(), 'the remote sink', (program) => {
@@ -69,7 +69,7 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
     numbers: Float64Array.of(0),
     lengths: Uint32Array.of(CHUNK),
     crcs: Uint32Array.of(crc32c(content)),
-    target: encryptionTarget(cluster),
+    target: buildEncryptionTarget(cluster),
     level: 3,
   });
   const open = async (changes: Partial<RemoteSinkOptions> = {}) => {
@@ -93,7 +93,7 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
   /** Does the bookkeeping of the chunk worker and the storage writer for a chunk. */
   const store = async (ref: ChunkRef, size: number, reported = size): Promise<void> => {
     const owner = { ring, id: cluster.id, epoch: ring.epoch };
-    const mac = chunkMac(owner, ref, { digest: 'ab', size });
+    const mac = computeChunkMac(owner, ref, { digest: 'ab', size });
     await staging.replaceBySealed(ref, Buffer.alloc(size), 'ab', mac);
     await staging.stored(ref, { digest: 'ab', size: reported });
   };

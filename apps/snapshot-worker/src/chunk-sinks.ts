@@ -1,7 +1,12 @@
 import { type ChunkRef, type SealJob, type Staging, type StoredChunk } from '@etcd-kloset/jobs/internal';
 import { type Cluster, releaseBuffer } from '@etcd-kloset/kloset';
 import { verifyChunkMac, type ChunkSink, createLocalSink } from '@etcd-kloset/backup';
-import { type ChunkJob, type WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
+import {
+  type ChunkJob,
+  type WorkerThreads,
+  buildStagingAad,
+  deriveStagingKey,
+} from '@etcd-kloset/snapshot-io';
 import { type ProgressReporter } from './progress.ts';
 
 /** Limits the chunks that are being packed or wait for staging space. Each takes several megabytes. */
@@ -31,12 +36,12 @@ export interface RemoteSinkOptions {
  */
 export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
   const { cluster, signal } = options;
-  const key = stagingKey(cluster.ring, cluster.id);
+  const key = deriveStagingKey(cluster.ring, cluster.id);
   const pendingChunks: PromiseWithResolvers<StoredChunk>[] = [];
-  const inFlight = new Set<Promise<void>>();
+  const pendingPuts = new Set<Promise<void>>();
   let failure: { readonly error: unknown } | undefined;
 
-  const fail = (error: unknown): void => {
+  const failPendingChunks = (error: unknown): void => {
     failure ??= { error };
     for (const { reject } of pendingChunks) reject(error);
   };
@@ -57,16 +62,16 @@ export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
       // Avoid an unhandled rejection if the caller no longer waits.
       storedChunk.promise.catch(() => undefined);
       const sequence = pendingChunks.push(storedChunk) - 1;
-      if (sequence === 0) listenForStoredChunks().catch(fail);
+      if (sequence === 0) listenForStoredChunks().catch(failPendingChunks);
       options.onCut?.();
-      const pendingSend = stageAndQueueChunk(options, key, sequence, job).catch(fail);
-      inFlight.add(pendingSend);
-      void pendingSend.then(() => inFlight.delete(pendingSend));
-      if (inFlight.size >= IN_FLIGHT) await Promise.race(inFlight);
+      const pendingSend = stageAndQueueChunk(options, key, sequence, job).catch(failPendingChunks);
+      pendingPuts.add(pendingSend);
+      void pendingSend.then(() => pendingPuts.delete(pendingSend));
+      if (pendingPuts.size >= IN_FLIGHT) await Promise.race(pendingPuts);
       return { sequence, stored: storedChunk.promise };
     },
     async drain() {
-      await Promise.all(inFlight);
+      await Promise.all(pendingPuts);
       if (failure !== undefined) throw failure.error;
     },
   };
@@ -80,7 +85,7 @@ async function stageAndQueueChunk(
   chunk: ChunkJob,
 ): Promise<void> {
   const ref: ChunkRef = { ...attempt, sequence };
-  const bytes = await threads.packChunk({ chunk, key, aad: stagingAad({ ...ref, kind: 'chunk' }) });
+  const bytes = await threads.packChunk({ chunk, key, aad: buildStagingAad({ ...ref, kind: 'chunk' }) });
   signal.throwIfAborted();
   const { length } = bytes;
   await staging.reserveAndPut(ref, store, bytes, signal);
@@ -110,10 +115,10 @@ export function createInProcessSink(
   return {
     async put(job) {
       progress.cut();
-      const accepted = await sink.put(job);
+      const putResult = await sink.put(job);
       // The caller gets any failure through the same promise.
-      accepted.stored.then(progress.stored, () => undefined);
-      return accepted;
+      putResult.stored.then(progress.stored, () => undefined);
+      return putResult;
     },
     drain: () => sink.drain(),
   };

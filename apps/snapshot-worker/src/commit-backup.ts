@@ -19,10 +19,10 @@ import {
   decryptStaged,
   SnapshotOperationError,
   encryptStaged,
-  stagingAad,
-  stagingKey,
+  buildStagingAad,
+  deriveStagingKey,
 } from '@etcd-kloset/snapshot-io';
-import { activeTraceparent, inSpan } from '@etcd-kloset/platform';
+import { getActiveTraceparent, runInSpan } from '@etcd-kloset/platform';
 import { type BackupRun } from './context.ts';
 import { reportCommit } from './progress.ts';
 
@@ -36,7 +36,7 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
   const { backup, attempt, cluster: name, store: storeName } = job.data;
   const startedAt = performance.now();
   const attributes = { 'kloset.cluster': name, 'kloset.store': storeName };
-  return await inSpan(telemetry.tracer, 'commit', attributes, async () => {
+  return await runInSpan(telemetry.tracer, 'commit', attributes, async () => {
     const { store, ring } = await stores.open(storeName, 'backup');
     const cluster = clusterByName(store, ring, name);
     const draft = await loadDraft(run, cluster);
@@ -55,7 +55,10 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
     const isRequired = (await registry.get(name))?.requireProof ?? false;
     const isFailure = isRequired && result.proof !== 'proven';
     await recordArrival(redis, result);
-    const events = outcomeEvents(backup, result, { source: redis.source, traceparent: activeTraceparent() });
+    const events = outcomeEvents(backup, result, {
+      source: redis.source,
+      traceparent: getActiveTraceparent(),
+    });
     // A backup has one final event. If it fails for lack of proof, the API emits `backup.failed` instead.
     await emitEventsOnce(
       redis,
@@ -106,7 +109,9 @@ export async function stageDraft(
   signal: AbortSignal,
 ): Promise<void> {
   const { backup, attempt, store } = job.data;
-  const bytes = encryptStaged(stagingKey(cluster.ring, cluster.id), draftAad(job.data), [encodeDraft(draft)]);
+  const bytes = encryptStaged(deriveStagingKey(cluster.ring, cluster.id), draftAad(job.data), [
+    encodeDraft(draft),
+  ]);
   await staging.putDraft({ backup, attempt: attempt! }, store, bytes, signal);
 }
 
@@ -125,9 +130,9 @@ async function loadDraft({ staging, job }: BackupRun, cluster: Cluster): Promise
       },
     );
   }
-  return decodeDraft(decryptStaged(stagingKey(cluster.ring, cluster.id), draftAad(job.data), bytes));
+  return decodeDraft(decryptStaged(deriveStagingKey(cluster.ring, cluster.id), draftAad(job.data), bytes));
 }
 
 function draftAad({ backup, attempt }: BackupRun['job']['data']): Uint8Array {
-  return stagingAad({ backup, attempt: attempt!, sequence: 0, kind: 'draft' });
+  return buildStagingAad({ backup, attempt: attempt!, sequence: 0, kind: 'draft' });
 }

@@ -1,1 +1,1 @@
-export { snapshotWorkerModule } from './snapshot-worker.module.ts';
+export { createSnapshotWorkerModule } from './snapshot-worker.module.ts';

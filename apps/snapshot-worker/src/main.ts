@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { snapshotWorkerModule } from './index.ts';
+import { createSnapshotWorkerModule } from './index.ts';
 
-await runWorkers('snapshot-worker', snapshotWorkerModule);
+await runWorkers('snapshot-worker', createSnapshotWorkerModule);

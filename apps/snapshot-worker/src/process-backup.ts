@@ -13,7 +13,12 @@ import {
   QUEUE_POLICIES,
   waitForChildren,
 } from '@etcd-kloset/jobs/internal';
-import { isStoreOutage, outageDeadline, outageError, runWithCancellationCheck } from '@etcd-kloset/platform';
+import {
+  isStoreOutage,
+  resolveOutageDeadline,
+  outageError,
+  runWithCancellationCheck,
+} from '@etcd-kloset/platform';
 import { DelayedError, type Job } from 'bullmq';
 import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { commitBackup } from './commit-backup.ts';
@@ -143,7 +148,7 @@ async function delayForOutage(
   { config, job, log, redis, token }: BackupRun,
   error: KlosetError,
 ): Promise<unknown> {
-  const deadline = await outageDeadline(job, config.limits.storeOutage);
+  const deadline = await resolveOutageDeadline(job, config.limits.storeOutage);
   if (Date.now() >= deadline) return outageError(error, deadline);
   const pauseMs = backOffMs(QUEUE_POLICIES.backups.backOff, job.attemptsStarted);
   log.warn('The store is unavailable. The backup will wait for it.', { pause_ms: pauseMs, error });

@@ -23,7 +23,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
   const chunks = { cut: 0, stored: 0 };
   let now: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
   let reportedProgress: BackupProgress | undefined;
-  let publishing = Promise.resolve();
+  let publishPromise = Promise.resolve();
 
   const publishIfChanged = async (): Promise<void> => {
     if (now === reportedProgress) return;
@@ -31,7 +31,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
     await publishProgress(run, { ...now, chunks: { ...chunks } });
   };
   const timer = setInterval(() => {
-    publishing = publishing.then(publishIfChanged);
+    publishPromise = publishPromise.then(publishIfChanged);
   }, REPORT_INTERVAL_MS);
   const updateProgress = (change: Partial<BackupProgress>): void => {
     now = { ...now, ...change };
@@ -55,7 +55,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
     stage: (stage) => updateProgress({ stage }),
     end: async () => {
       clearInterval(timer);
-      await publishing.then(publishIfChanged);
+      await publishPromise.then(publishIfChanged);
     },
   };
 }
@@ -65,11 +65,11 @@ export async function reportCommit(
   run: BackupRun,
   storedChunks: ReadonlyMap<number, StoredChunk>,
 ): Promise<void> {
-  const { data: before } = backupProgressSchema.safeParse(run.job.progress);
-  if (before === undefined) return;
+  const { data: previousProgress } = backupProgressSchema.safeParse(run.job.progress);
+  if (previousProgress === undefined) return;
   const storedBytes = [...storedChunks.values()].reduce((sum, { size }) => sum + size, 0);
-  const chunks = { ...before.chunks, stored: storedChunks.size };
-  await publishProgress(run, { ...before, stage: 'commit', chunks, storedBytes });
+  const chunks = { ...previousProgress.chunks, stored: storedChunks.size };
+  await publishProgress(run, { ...previousProgress, stage: 'commit', chunks, storedBytes });
 }
 
 async function publishProgress({ job, log, redis }: BackupRun, progress: BackupProgress): Promise<void> {

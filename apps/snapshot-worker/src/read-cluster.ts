@@ -7,11 +7,11 @@ import {
   type SnapshotDraft,
 } from '@etcd-kloset/backup';
 import {
-  activeTraceparent,
+  getActiveTraceparent,
   resolveAttachments,
   resolveConnection,
   traceFanOutJob,
-  inSpan,
+  runInSpan,
   type OpenedStore,
   PlatformError,
   type RegisteredCluster,
@@ -29,8 +29,8 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
   const { job, metrics, redis, stores, telemetry } = run;
   const { backup, attempt, cluster, store } = job.data;
   const startedAt = performance.now();
-  const started = { backup, attempt: attempt!, cluster, store };
-  await emitOnce(redis, 'backup.started', started, { traceparent: activeTraceparent() });
+  const eventData = { backup, attempt: attempt!, cluster, store };
+  await emitOnce(redis, 'backup.started', eventData, { traceparent: getActiveTraceparent() });
   const definition = await readConfirmedDefinition(run);
   const openedStore = await stores.open(store, 'backup');
   const progress = createProgressReporter(run);
@@ -38,14 +38,19 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
   const readEnd = new AbortController();
   const whileReading = AbortSignal.any([signal, readEnd.signal]);
   try {
-    await inSpan(telemetry.tracer, 'read', { 'kloset.cluster': cluster, 'kloset.store': store }, async () => {
-      const draft = await buildDraft(run, definition, openedStore, progress, whileReading);
-      progress.stage('wait');
-      await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
-      metrics.streamBytes.add(draft.summary.bytes.stream);
-      metrics.rows.add(draft.summary.rows.new, { kind: 'new' });
-      metrics.rows.add(draft.summary.rows.total - draft.summary.rows.new, { kind: 'known' });
-    });
+    await runInSpan(
+      telemetry.tracer,
+      'read',
+      { 'kloset.cluster': cluster, 'kloset.store': store },
+      async () => {
+        const draft = await buildDraft(run, definition, openedStore, progress, whileReading);
+        progress.stage('wait');
+        await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
+        metrics.streamBytes.add(draft.summary.bytes.stream);
+        metrics.rows.add(draft.summary.rows.new, { kind: 'new' });
+        metrics.rows.add(draft.summary.rows.total - draft.summary.rows.new, { kind: 'known' });
+      },
+    );
   } finally {
     readEnd.abort();
     await progress.end();

@@ -6,6 +6,6 @@ import { BackupProcessor } from './backup.processor.ts';
 @Module({ providers: [BackupProcessor] })
 class SnapshotWorkerModule {}
 
-export function snapshotWorkerModule(boot: Boot): DynamicModule {
+export function createSnapshotWorkerModule(boot: Boot): DynamicModule {
   return { module: SnapshotWorkerModule, imports: [bootModule(boot)] };
 }

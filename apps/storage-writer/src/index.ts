@@ -1,1 +1,1 @@
-export { storageWriterModule } from './storage-writer.module.ts';
+export { createStorageWriterModule } from './storage-writer.module.ts';

@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { storageWriterModule } from './index.ts';
+import { createStorageWriterModule } from './index.ts';
 
-await runWorkers('storage-writer', storageWriterModule);
+await runWorkers('storage-writer', createStorageWriterModule);

@@ -4,7 +4,7 @@ import { chunkName, KlosetStoreError, releaseBuffer } from '@etcd-kloset/kloset'
 import {
   isStoreOutage,
   type Metrics,
-  outageDeadline,
+  resolveOutageDeadline,
   outageError,
   type StorePool,
   runWithCancellationCheck,
@@ -57,7 +57,7 @@ export async function putChunk(
       }
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw outageError(error, await outageDeadline(job, context.storeOutageMs));
+      throw outageError(error, await resolveOutageDeadline(job, context.storeOutageMs));
     }
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'put' });
     return { outcome: (await staging.stored(chunk, { digest, size })) ? 'stored' : 'superseded' };

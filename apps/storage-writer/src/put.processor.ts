@@ -5,15 +5,15 @@ import {
   type Boot,
   FullStores,
   QueueProcessor,
-  keepRunning,
-  stagingLimits,
+  startBackgroundLoop,
+  getStagingLimits,
   startQueueWorker,
 } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import { type PutContext, type PutResult, putChunk } from './put-chunk.ts';
-import { servedStores } from './served-stores.ts';
+import { listServedStores } from './served-stores.ts';
 
 const PROBE_EVERY_MS = 10_000;
 
@@ -26,7 +26,7 @@ export class PutProcessor extends QueueProcessor {
   constructor(@Inject(BOOT) boot: Boot) {
     super(boot);
     const { config, metrics, redis, stores } = boot;
-    const staging = new Staging(redis, stagingLimits(config));
+    const staging = new Staging(redis, getStagingLimits(config));
     this.#context = { metrics, redis, staging, stores, storeOutageMs: config.limits.storeOutage };
   }
 
@@ -36,7 +36,7 @@ export class PutProcessor extends QueueProcessor {
 
   protected start(): Worker[] {
     const { config, log } = this.boot;
-    const storesToServe = servedStores(config);
+    const storesToServe = listServedStores(config);
     if (storesToServe.length === 0)
       log.warn(
         'This worker writes to no store, because no store matches workers.storage.kinds and workers.storage.stores.',
@@ -61,8 +61,9 @@ export class PutProcessor extends QueueProcessor {
     const { log, redis, stores } = this.boot;
     const fullStores = new FullStores(redis);
     const openStorage = async () => (await stores.openWithoutKey(name)).storage;
-    return keepRunning({ name: `free space in store ${name}`, log, everyMs: PROBE_EVERY_MS }, (signal) =>
-      unlessAborted(fullStores.recheck(name, openStorage), signal),
+    return startBackgroundLoop(
+      { name: `free space in store ${name}`, log, everyMs: PROBE_EVERY_MS },
+      (signal) => unlessAborted(fullStores.recheck(name, openStorage), signal),
     );
   }
 }

@@ -4,7 +4,10 @@ import type { Configuration, StoreConfig } from '@etcd-kloset/platform';
  * The stores that match this writer's `workers.storage.kinds` and `workers.storage.stores`. By default, all
  * stores.
  */
-export function servedStores({ stores, workers }: Pick<Configuration, 'stores' | 'workers'>): StoreConfig[] {
+export function listServedStores({
+  stores,
+  workers,
+}: Pick<Configuration, 'stores' | 'workers'>): StoreConfig[] {
   const { kinds, stores: names } = workers.storage;
   return Object.values(stores).filter(
     ({ name, kind }) =>
@@ -13,7 +16,7 @@ export function servedStores({ stores, workers }: Pick<Configuration, 'stores' |
 }
 
 /** The served stores that are replication targets. */
-export function servedTargets(config: Pick<Configuration, 'stores' | 'workers'>): StoreConfig[] {
+export function listServedTargets(config: Pick<Configuration, 'stores' | 'workers'>): StoreConfig[] {
   const targets = new Set(Object.values(config.stores).flatMap(({ replicateTo }) => replicateTo));
-  return servedStores(config).filter(({ name }) => targets.has(name));
+  return listServedStores(config).filter(({ name }) => targets.has(name));
 }

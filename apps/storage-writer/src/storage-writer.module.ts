@@ -7,6 +7,6 @@ import { PutProcessor } from './put.processor.ts';
 @Module({ providers: [PutProcessor, CopyProcessor] })
 class StorageWriterModule {}
 
-export function storageWriterModule(boot: Boot): DynamicModule {
+export function createStorageWriterModule(boot: Boot): DynamicModule {
   return { module: StorageWriterModule, imports: [bootModule(boot)] };
 }

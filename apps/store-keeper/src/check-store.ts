@@ -89,8 +89,8 @@ async function hasReportSince({ store, ring }: OpenedStore, folder: string, sinc
   const reports: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
     reports.push(parseObjectName(name).id);
-  const last = await readLastCheckReport(clusterById(store, ring, folder), reports);
-  return last !== undefined && Date.parse(last.time) >= since;
+  const lastReport = await readLastCheckReport(clusterById(store, ring, folder), reports);
+  return lastReport !== undefined && Date.parse(lastReport.time) >= since;
 }
 
 /** The log lists only this many problems. The stored report and `etcd-kloset check` list all. */

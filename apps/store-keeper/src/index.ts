@@ -1,1 +1,1 @@
-export { maintenanceModule } from './store-keeper.module.ts';
+export { createMaintenanceModule } from './store-keeper.module.ts';

@@ -1,4 +1,4 @@
 import { runWorkers } from '@etcd-kloset/platform';
-import { maintenanceModule } from './index.ts';
+import { createMaintenanceModule } from './index.ts';
 
-await runWorkers('store-keeper', maintenanceModule);
+await runWorkers('store-keeper', createMaintenanceModule);

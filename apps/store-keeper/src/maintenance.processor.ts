@@ -20,8 +20,8 @@ import {
   QueueProcessor,
   type StoreConfig,
   isStoreOutage,
-  keepRunning,
-  outageDeadline,
+  startBackgroundLoop,
+  resolveOutageDeadline,
   outageError,
   openPerStoreQueues,
   startQueueWorker,
@@ -59,7 +59,7 @@ export class MaintenanceProcessor extends QueueProcessor {
       await executeOrder(this.boot, store, task, order!, signal);
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw outageError(error, await outageDeadline(job, this.boot.config.limits.storeOutage));
+      throw outageError(error, await resolveOutageDeadline(job, this.boot.config.limits.storeOutage));
     }
     // Accepting a history resumes retention, so prune now instead of at the next scheduled time.
     if (task === 'accept')
@@ -79,7 +79,7 @@ export class MaintenanceProcessor extends QueueProcessor {
         advice: 'Create one with `etcd-kloset keys maintenance`, and set stores.NAME.maintenanceKeyFile.',
       });
     }
-    const scheduler = keepRunning(
+    const scheduler = startBackgroundLoop(
       { name: 'maintenance schedule', log, everyMs: SCHEDULE_INTERVAL_MS },
       async () => {
         for (const store of storesToServe) if (!store.maintenance.paused) await this.#schedule(store);
@@ -129,13 +129,13 @@ async function queueDueTasks(
   isFull: boolean,
 ): Promise<void> {
   const pruneEvery = Math.min(maintenance.pruneEvery, isFull ? FULL_STORE_PRUNE_MS : Infinity);
-  const every: Record<StoreTask, number> = { prune: pruneEvery, check: DAY_MS };
+  const intervalByTask: Record<StoreTask, number> = { prune: pruneEvery, check: DAY_MS };
   const now = Date.now();
   for (const task of STORE_TASKS) {
-    const [lastSuccess, failed] = [last[task], last.failed[task]];
-    const dueAt = failed
-      ? Date.parse(failed.finishedAt) + Math.min(every[task], RETRY_FAILED_AFTER_MS)
-      : Date.parse(lastSuccess?.startedAt ?? '1970-01-01') + every[task];
+    const [lastSuccess, lastFailure] = [last[task], last.failed[task]];
+    const dueAt = lastFailure
+      ? Date.parse(lastFailure.finishedAt) + Math.min(intervalByTask[task], RETRY_FAILED_AFTER_MS)
+      : Date.parse(lastSuccess?.startedAt ?? '1970-01-01') + intervalByTask[task];
     if (now >= dueAt) await addUniqueJob(queue, task, { version: 1, store, task });
   }
 }

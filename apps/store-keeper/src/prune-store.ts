@@ -68,7 +68,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     retention !== undefined ||
     retentionFor.length > 0 ||
     Object.values(config.clusters).some((each) => each.store === store && each.retention !== undefined);
-  const forgotten = await mapConcurrently(
+  const forgetResults = await mapConcurrently(
     isLimited ? await listClusterIds(openedStore.store) : [],
     CLUSTERS_AT_ONCE,
     async (folder) => {
@@ -82,7 +82,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
   );
   const names = new Map([
     ...[...definitions].map(([folder, { name }]) => [folder, name] as const),
-    ...forgotten.flatMap(([folder, clusterResult]) =>
+    ...forgetResults.flatMap(([folder, clusterResult]) =>
       clusterResult === undefined ? [] : [[folder, clusterResult.name] as const],
     ),
   ]);
@@ -95,9 +95,12 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     startedAt,
     finishedAt: new Date().toISOString(),
     ...summarizePrune(clusters),
-    forgotten: forgotten.reduce((sum, [, clusterResult]) => sum + (clusterResult?.snapshots.length ?? 0), 0),
+    forgotten: forgetResults.reduce(
+      (sum, [, clusterResult]) => sum + (clusterResult?.snapshots.length ?? 0),
+      0,
+    ),
     stopped: [
-      ...forgotten.flatMap(([, clusterResult]) => clusterResult?.stopped ?? []),
+      ...forgetResults.flatMap(([, clusterResult]) => clusterResult?.stopped ?? []),
       ...clusters.flatMap(({ cluster, stopped }): StoppedCluster[] =>
         stopped === undefined
           ? []
@@ -116,7 +119,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     context,
     store,
     run,
-    forgotten.flatMap(([, clusterResult]) => clusterResult ?? []),
+    forgetResults.flatMap(([, clusterResult]) => clusterResult ?? []),
   );
   await recordRun(redis, store, 'prune', run);
   return run;
@@ -177,24 +180,26 @@ function readClusterName({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 
 }
 
 function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'removed' | 'freed' | 'waiting'> {
-  const freed = { objects: 0, bytes: 0 };
+  const freedTotals = { objects: 0, bytes: 0 };
   const waitingClusters = new Map<string, PruneRun['waiting'][number]>();
   for (const cluster of clusters) {
-    freed.objects += cluster.freed.objects;
-    freed.bytes += cluster.freed.bytes;
+    freedTotals.objects += cluster.freed.objects;
+    freedTotals.bytes += cluster.freed.bytes;
     for (const { why, objects, bytes, from } of cluster.waiting) {
-      const before = waitingClusters.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
-      const [earliest] = [before.from, from?.toISOString()].filter((time) => time !== undefined).sort();
+      const previousTotals = waitingClusters.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
+      const [earliestTime] = [previousTotals.from, from?.toISOString()]
+        .filter((time) => time !== undefined)
+        .sort();
       waitingClusters.set(why, {
         why,
-        objects: before.objects + objects,
-        bytes: before.bytes + bytes,
-        ...(earliest === undefined ? {} : { from: earliest }),
+        objects: previousTotals.objects + objects,
+        bytes: previousTotals.bytes + bytes,
+        ...(earliestTime === undefined ? {} : { from: earliestTime }),
       });
     }
   }
-  const removed = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
-  return { removed, freed, waiting: [...waitingClusters.values()] };
+  const removedCount = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
+  return { removed: removedCount, freed: freedTotals, waiting: [...waitingClusters.values()] };
 }
 
 /**
@@ -219,14 +224,14 @@ async function emitPruneEvents(
   if (freed.objects > 0) metrics.freedBytes.add(freed.bytes, { store });
   if (freed.objects > 0) await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
   const stopReasonKey = ({ cluster, error }: StoppedCluster): string => `${cluster} ${error.code}`;
-  const before = (await lastRuns(redis, store)).prune?.stopped ?? [];
-  const knownReasons = new Set(before.map(stopReasonKey));
-  for (const each of stopped) {
-    const { cluster, error } = each;
-    if (!knownReasons.has(stopReasonKey(each)))
+  const previouslyStopped = (await lastRuns(redis, store)).prune?.stopped ?? [];
+  const knownReasons = new Set(previouslyStopped.map(stopReasonKey));
+  for (const stoppedCluster of stopped) {
+    const { cluster, error } = stoppedCluster;
+    if (!knownReasons.has(stopReasonKey(stoppedCluster)))
       await emitEvent(redis, 'retention.stopped', { cluster, store, error });
   }
-  const still = new Set(stopped.map(({ cluster }) => cluster));
-  for (const cluster of new Set(before.map((each) => each.cluster)))
-    if (!still.has(cluster)) await emitEvent(redis, 'retention.resumed', { cluster, store });
+  const stoppedClusterNames = new Set(stopped.map(({ cluster }) => cluster));
+  for (const cluster of new Set(previouslyStopped.map((each) => each.cluster)))
+    if (!stoppedClusterNames.has(cluster)) await emitEvent(redis, 'retention.resumed', { cluster, store });
 }

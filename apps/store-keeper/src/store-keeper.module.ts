@@ -6,6 +6,6 @@ import { MaintenanceProcessor } from './maintenance.processor.ts';
 @Module({ providers: [MaintenanceProcessor] })
 class MaintenanceModule {}
 
-export function maintenanceModule(boot: Boot): DynamicModule {
+export function createMaintenanceModule(boot: Boot): DynamicModule {
   return { module: MaintenanceModule, imports: [bootModule(boot)] };
 }

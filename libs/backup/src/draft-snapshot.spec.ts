@@ -10,7 +10,7 @@ import {
   type Write,
 } from '@etcd-kloset/snapshot-io/testing';
 import { WorkerThreads } from '@etcd-kloset/snapshot-io';
-import { unverifiedVerdict } from './3-prove/compare-hashes.ts';
+import { buildUnverifiedVerdict } from './3-prove/compare-hashes.ts';
 import { draftFile } from './spec-support/drafted-file.ts';
 import { createStagingSink, type StagedSink } from './spec-support/staged-sink.ts';
 import { commitDraft } from './5-commit/commit-draft.ts';
@@ -142,7 +142,7 @@ describe('a database whose chunks are stored by other workers', () => {
 
   it("is stored as an opaque snapshot if the decoded rows do not match the member's hash", async () => {
     const file = buildEtcdFile(makeWrites(9000));
-    const wrong = { ...unverifiedVerdict('our rows do not give the hash', []), decodingIsWrong: true };
+    const wrong = { ...buildUnverifiedVerdict('our rows do not give the hash', []), decodingIsWrong: true };
     const made = await draft(file, { prove: () => Promise.resolve(wrong) });
     expect(made.draft.summary.encoding).toBe('opaque');
     const [first] = made.draft.sections;

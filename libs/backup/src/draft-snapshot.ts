@@ -29,12 +29,12 @@ import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snap
 import { readChanges } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
-import { compareHashes, unverifiedVerdict, type Verdict } from './3-prove/compare-hashes.ts';
+import { compareHashes, buildUnverifiedVerdict, type Verdict } from './3-prove/compare-hashes.ts';
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/draft-record.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
 import { describeSourceCluster } from './1-take/describe-source.ts';
-import { memberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';
+import { getMemberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';
 import { makeDraft } from './stream-to-draft.ts';
 
 export interface BackupOptions extends Observer, AttachOptions {
@@ -105,21 +105,23 @@ export async function withDraft<Sink extends ChunkSink, Result>(
   makeSink: MakeSink<Sink>,
   useDraft: (drafted: Drafted<Sink>) => Promise<Result>,
 ): Promise<Result> {
-  const refused = new AbortController();
+  const refusalController = new AbortController();
   const signal =
-    options.signal === undefined ? refused.signal : AbortSignal.any([options.signal, refused.signal]);
-  const toClose: (() => unknown)[] = [];
+    options.signal === undefined
+      ? refusalController.signal
+      : AbortSignal.any([options.signal, refusalController.signal]);
+  const cleanups: (() => unknown)[] = [];
   try {
-    const backup = await beginBackup(options, refused, signal, toClose);
-    const drafted =
+    const backup = await beginBackup(options, refusalController, signal, cleanups);
+    const draftResult =
       (await draftIncrementalSnapshot(backup, makeSink)) ?? (await draftFullSnapshot(backup, makeSink));
-    const result = await useDraft(drafted);
+    const result = await useDraft(draftResult);
     await backup.keyFileRenewal;
     return result;
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {
-    for (const close of toClose) await close();
+    for (const close of cleanups) await close();
   }
 }
 
@@ -188,7 +190,7 @@ async function beginBackup(
   const keyFileRenewal = renewKeyFileCopies(cluster, parent);
   const client = await timeStage(options, 'connect', connectEtcd({ ...options.connection, signal }));
   toClose.push(() => client.close());
-  const recorded = {
+  const recordOptions = {
     progress,
     note,
     warn,
@@ -202,7 +204,19 @@ async function beginBackup(
     readClusterRevision: () => client.linearizableRevision().then(Number, () => undefined),
     signal: options.signal,
   };
-  return { options, idKey, client, cluster, parent, isSane, keyFileRenewal, recorded, now, signal, toClose };
+  return {
+    options,
+    idKey,
+    client,
+    cluster,
+    parent,
+    isSane,
+    keyFileRenewal,
+    recorded: recordOptions,
+    now,
+    signal,
+    toClose,
+  };
 }
 
 /** Drafts an incremental snapshot. Returns undefined if none is wanted or it cannot be verified. */
@@ -230,11 +244,11 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   const etcd = await withCertificateExpiry(changes.facts.etcd, options);
   const facts = { ...buildSourceFacts(options), ...changes.facts, etcd, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
-  const drafted = await storeChangesAndDraftRecord(
+  const draftResult = await storeChangesAndDraftRecord(
     { ...recorded, cluster, read: parent, sink, facts },
     changes,
   );
-  return { ...drafted, cluster, sink };
+  return { ...draftResult, cluster, sink };
 }
 
 /** Drafts a full snapshot from a member's snapshot stream. */
@@ -260,7 +274,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
       pendingHashes = new PendingHashes({ client, source, ranked, revision, begun: startedAt, scope });
     },
   });
-  const { intake, threads, source, ranked, atLeast } = spooledStream;
+  const { intake, threads, source, ranked: rankedMembers, atLeast } = spooledStream;
   toClose.push(
     () => threads.close(),
     () => intake.close(),
@@ -268,7 +282,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   await opening.isSane;
   const cluster = await opening.cluster;
   const sink = makeSink(threads, cluster);
-  const drafted = await makeDraft({
+  const draftResult = await makeDraft({
     ...recorded,
     cluster,
     intake,
@@ -281,24 +295,24 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     facts: {
       ...buildSourceFacts(options),
       time: spooledStream.time,
-      etcd: await withCertificateExpiry(await describeSourceCluster(client, source, ranked), options),
+      etcd: await withCertificateExpiry(await describeSourceCluster(client, source, rankedMembers), options),
       revisionAtLeast: Number(atLeast ?? 0n),
     },
     prove: async (rows, { revision, compactRevision }) => {
       const answers = (await pendingHashes?.waitForAnswers(compactRevision)) ?? [];
-      const voters = ranked.filter(({ member }) => !member.isLearner).length;
+      const voters = rankedMembers.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
         answers,
         { rows, revision, compactRevision, voters, scope },
         options.signal,
       );
-      warnAboutUnansweredVoters(verdict, ranked, recorded.warn);
+      warnAboutUnansweredVoters(verdict, rankedMembers, recorded.warn);
       return verdict;
     },
     opaqueVerdict: (reason, hashes) =>
-      unverifiedVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
+      buildUnverifiedVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
   });
-  return { ...drafted, cluster, sink };
+  return { ...draftResult, cluster, sink };
 }
 
 function buildSourceFacts({ cluster, labels = {} }: BackupOptions) {
@@ -317,10 +331,10 @@ function warnAboutUnansweredVoters(
   ranked: readonly RankedMember[],
   warn: (sentence: string) => void,
 ): void {
-  for (const { member, why } of silent) {
+  for (const { member, why: reason } of silent) {
     // Members that were down before the backup began have already been reported.
     const isKnown = ranked.some((each) => each.member.id === member.id && each.excluded !== undefined);
-    if (!isKnown) warn(`member ${memberLabel(member)} did not take part in the verification: ${why}`);
+    if (!isKnown) warn(`member ${getMemberLabel(member)} did not take part in the verification: ${reason}`);
   }
 }
 

@@ -1,6 +1,6 @@
 export { type Intake, StreamIntake } from './1-take/stream-intake.ts';
 export { type Verdict } from './3-prove/compare-hashes.ts';
-export { type ChunkSink, createLocalSink, encryptionTarget } from './4-store/chunk-sink.ts';
+export { type ChunkSink, createLocalSink, buildEncryptionTarget } from './4-store/chunk-sink.ts';
 export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
 export { confirmExistingSnapshot, requireRecordAndObjectsStored } from './5-commit/commit.ts';
@@ -12,4 +12,4 @@ export { type ImportedFile, importFile, type ImportOptions, importSnapshot } fro
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { makeDraft } from './stream-to-draft.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';
-export { verifyChunkMac, chunkMac } from './staging/chunk-mac.ts';
+export { verifyChunkMac, computeChunkMac } from './staging/chunk-mac.ts';

@@ -12,7 +12,12 @@ import { type DecodedFile, timeStage } from '@etcd-kloset/snapshot-io';
 import { estimateLargestPrefixes } from './1-take/largest-prefixes.ts';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';
-import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from './4-store/chunk-sink.ts';
+import {
+  CHUNK_LEVEL,
+  type ChunkSink,
+  buildEncryptionTarget,
+  type StoredChunk,
+} from './4-store/chunk-sink.ts';
 import { buildIncrementalBasis, isRebuiltBucket } from './4-store/rebuild-incremental-buckets.ts';
 import { chooseParentFromSameCluster, type OwnParent } from './4-store/ambiguous-cluster-name.ts';
 import {
@@ -22,7 +27,7 @@ import {
   findChunksInMinimumStorage,
 } from './4-store/parent-snapshot.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
-import { blocksAsRows } from './4-store/blocks-as-rows.ts';
+import { convertBlocksToRows } from './4-store/blocks-as-rows.ts';
 import { storeDecodedRows } from './4-store/store-decoded-rows.ts';
 import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
@@ -61,7 +66,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
   const storingBuckets = storeOtherBuckets(cluster, analysis.others, options.isBasis);
   // A failure to store the rows is reported first.
   storingBuckets.catch(() => undefined);
-  const stored = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
+  const storedRows = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
   const bucketChunks = await storingBuckets;
   const verdict = await unlessAborted(pendingVerdict, signal);
   if (verdict.decodingIsWrong) {
@@ -72,7 +77,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
       verdict,
     );
   }
-  const draft = await draftRecord(withLargestPrefixes(options, rows, analysis), parent, stored, {
+  const draft = await draftRecord(withLargestPrefixes(options, rows, analysis), parent, storedRows, {
     encoding: 'rows',
     revision: analysis.revision,
     compactRevision: analysis.compactRevision,
@@ -87,7 +92,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
     opaqueReason: undefined,
     sequence: rows,
   });
-  return { draft, loadTable: stored.loadTable };
+  return { draft, loadTable: storedRows.loadTable };
 }
 
 /** Near the quota, the record also says what fills the database. */
@@ -133,15 +138,15 @@ async function draftOpaque(
     `the database is stored as an opaque snapshot, because it cannot be decoded without loss: ${reason}`,
   );
   const parent = await chooseParent(options, 'opaque');
-  const blocks = await blocksAsRows(
+  const blocks = await convertBlocksToRows(
     intake,
     cluster.ring.idKey(cluster.id, cluster.ring.epoch),
     spoolFolder ?? tmpdir(),
     signal,
   );
-  const target = encryptionTarget(cluster);
+  const target = buildEncryptionTarget(cluster);
   try {
-    const stored = await storeRows({
+    const storedRows = await storeRows({
       ...options,
       rows: blocks.rows,
       parent: parent.chunks,
@@ -157,7 +162,7 @@ async function draftOpaque(
         level: CHUNK_LEVEL,
       }),
     });
-    const draft = await draftRecord(options, parent, stored, {
+    const draft = await draftRecord(options, parent, storedRows, {
       encoding: 'opaque',
       revision: decoded?.revision ?? facts.revisionAtLeast,
       compactRevision: decoded?.compactRevision ?? 0,
@@ -170,7 +175,7 @@ async function draftOpaque(
       verdict: options.opaqueVerdict(reason, verdict?.hashKV ?? []),
       opaqueReason: reason,
     });
-    return { draft, loadTable: stored.loadTable };
+    return { draft, loadTable: storedRows.loadTable };
   } finally {
     blocks.close();
   }
@@ -182,10 +187,10 @@ async function chooseParent(
 ): Promise<ChosenParent> {
   const { cluster, facts, isAlreadyCompared } = options;
   const warn = createWarnCallback(options);
-  const latest = await (options.parent ?? readParent(cluster, warn));
+  const latestParent = await (options.parent ?? readParent(cluster, warn));
   const ownParent: OwnParent =
     isAlreadyCompared === true
-      ? latest
-      : await chooseParentFromSameCluster(cluster, latest, facts.etcd.clusterId, warn);
+      ? latestParent
+      : await chooseParentFromSameCluster(cluster, latestParent, facts.etcd.clusterId, warn);
   return { ...selectReusableParentChunks(ownParent, encoding, warn), read: ownParent };
 }

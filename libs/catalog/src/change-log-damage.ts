@@ -1,17 +1,17 @@
 import {
   findHoles,
   formatRevisionSpan,
-  hourOfId,
+  getIdHour,
   isJoinedId,
   isObservation,
-  observedAtMs,
+  getObservationTimeMs,
   type SkippedObject,
-  spanOfSnapshot,
+  getSnapshotSpan,
   type StoredHistory,
   type Timeline,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
-import { findNewestPiece, highestRevisionOf } from './current-timeline.ts';
+import { findNewestPiece, getHighestRevision } from './current-timeline.ts';
 import { listIntactRanges } from './restore-ranges.ts';
 
 /** Stored changes that cannot be restored any more. They end a restore range. */
@@ -41,23 +41,28 @@ export function listChangeLogDamage(
   damaged: ReadonlySet<string>,
 ): ChangeLogDamage[] {
   const { segments, snapshots } = timeline;
-  const holes = findHoles(segments, snapshots.map(spanOfSnapshot), isCurrent).map(({ after, to, next }) => {
+  const holes = findHoles(segments, snapshots.map(getSnapshotSpan), isCurrent).map(({ after, to, next }) => {
     const mayHoldPrevious = ({ id }: SkippedObject): boolean =>
       id === next.previous ||
       ((isJoinedId(id) || next.previous === undefined) &&
-        hourOfId(id) === hourOfId(next.previous ?? next.id));
+        getIdHour(id) === getIdHour(next.previous ?? next.id));
     return describeDamage(skipped.find(mayHoldPrevious)?.reason ?? 'missing', after, to);
   });
-  const corrupt = segments.filter((each) => damaged.has(each.id) && isObservation(each));
-  const ranges = corrupt.length === 0 ? [] : listIntactRanges(timeline, new Set(corrupt.map(({ id }) => id)));
-  for (const { to: after } of ranges) {
-    const next = corrupt.find((each) => each.after <= after && after < each.to);
-    if (next !== undefined) holes.push(describeDamage('corrupt', after, next.to));
+  const corruptSegments = segments.filter((each) => damaged.has(each.id) && isObservation(each));
+  const ranges =
+    corruptSegments.length === 0
+      ? []
+      : listIntactRanges(timeline, new Set(corruptSegments.map(({ id }) => id)));
+  for (const { to: rangeEnd } of ranges) {
+    const nextSegment = corruptSegments.find((each) => each.after <= rangeEnd && rangeEnd < each.to);
+    if (nextSegment !== undefined) holes.push(describeDamage('corrupt', rangeEnd, nextSegment.to));
   }
-  const newestMs = observedAtMs(findNewestPiece(timeline));
-  const last = skipped.findLast(({ id, modified }) => Math.min(+timeOfId(id), +modified) > newestMs);
-  if (isCurrent && last !== undefined)
-    holes.push(describeDamage(last.reason, highestRevisionOf(timeline), undefined));
+  const newestMs = getObservationTimeMs(findNewestPiece(timeline));
+  const lastSkippedObject = skipped.findLast(
+    ({ id, modified }) => Math.min(+parseIdTime(id), +modified) > newestMs,
+  );
+  if (isCurrent && lastSkippedObject !== undefined)
+    holes.push(describeDamage(lastSkippedObject.reason, getHighestRevision(timeline), undefined));
   return holes.sort((a, b) => a.after - b.after);
 }
 

@@ -8,10 +8,10 @@ import {
   findLatestIntact,
   isObservation,
   KEEP_CHANGE_LOG_MS,
-  lastRevisionOf,
-  lastWriteTime,
+  getLastRevision,
+  getLastWriteTime,
   listClusterObjects,
-  observedAtMs,
+  getObservationTimeMs,
   planReplay,
   readHistory,
   readNewestSegments,
@@ -83,20 +83,20 @@ export async function readChangeLogState(
   const timeline = findCurrentTimeline(history.timelines);
   if (timeline === undefined)
     return {
-      revision: lastRevisionOf(latest),
+      revision: getLastRevision(latest),
       time: new Date(latest.time),
       unusable: undefined,
       damage: [],
       disagreement: undefined,
       follower: undefined,
     };
-  const damaged =
+  const damagedIds =
     timeline.segments.length === 0 ? new Set<string>() : await findKnownDamage(cluster, [timeline], signal);
   const { revision, time, unusable, damage, disagreement } = findTimelineEnd(
     history,
     timeline,
     timeline.snapshots.at(-1)!,
-    damaged,
+    damagedIds,
     true,
   );
   // A follower that died before the latest snapshot must not be forgotten.
@@ -133,18 +133,25 @@ function findTimelineEnd(
   isCurrent: boolean,
 ): TimelineEnd {
   const timelineSegments = timeline.segments;
-  const { segments, reached, retractedBy } = planReplay(base, Infinity, timelineSegments, damaged);
-  const last =
+  const {
+    segments,
+    reached: reachedRevision,
+    retractedBy,
+  } = planReplay(base, Infinity, timelineSegments, damaged);
+  const lastSegment =
     segments.at(-1) ??
-    timelineSegments.find((each) => each.to === reached && each.after < reached && isObservation(each));
+    timelineSegments.find(
+      (each) => each.to === reachedRevision && each.after < reachedRevision && isObservation(each),
+    );
   const damage = listChangeLogDamage(history, timeline, isCurrent, damaged).filter(
-    ({ after }) => after >= reached,
+    ({ after }) => after >= reachedRevision,
   );
   const findReason = (): string | undefined => {
-    if (retractedBy !== undefined) return `the change log after revision ${reached} differs from etcd's data`;
+    if (retractedBy !== undefined)
+      return `the change log after revision ${reachedRevision} differs from etcd's data`;
     if (damage.length > 0) return damage[0]!.message;
-    if (timelineSegments.some((each) => isObservation(each) && each.to > reached))
-      return `the change log has a gap after revision ${reached}`;
+    if (timelineSegments.some((each) => isObservation(each) && each.to > reachedRevision))
+      return `the change log has a gap after revision ${reachedRevision}`;
     if (!isCurrent) return undefined;
     return findNewerSegmentsWithoutBase(history, timeline).length > 0
       ? 'the newest changes belong to a timeline that has no snapshot'
@@ -153,8 +160,8 @@ function findTimelineEnd(
   return {
     base,
     segments,
-    revision: reached,
-    time: last === undefined ? new Date(base.time) : lastWriteTime(last),
+    revision: reachedRevision,
+    time: lastSegment === undefined ? new Date(base.time) : getLastWriteTime(lastSegment),
     unusable: findReason(),
     damage,
     disagreement: describeDisagreement(
@@ -171,32 +178,35 @@ export async function findIntactTimelineEnd(
   [history, timeline, base, isCurrent]: readonly [StoredHistory, Timeline, SnapshotSummary, boolean],
   signal: AbortSignal | undefined,
 ): Promise<TimelineEnd> {
-  const [read, damaged] = [new Set<string>(), new Set<string>()];
+  const [readIds, damagedIds] = [new Set<string>(), new Set<string>()];
   for (;;) {
-    const unread = planReplay(base, Infinity, timeline.segments, damaged).segments.filter(
-      ({ id }) => !read.has(id),
+    const unreadSegments = planReplay(base, Infinity, timeline.segments, damagedIds).segments.filter(
+      ({ id }) => !readIds.has(id),
     );
-    if (unread.length === 0) return findTimelineEnd(history, timeline, base, damaged, isCurrent);
-    for await (const { head, chunk } of readRowsOfSegments(cluster, unread, signal)) {
-      read.add(head.id);
-      if (chunk === undefined) damaged.add(head.id);
+    if (unreadSegments.length === 0) return findTimelineEnd(history, timeline, base, damagedIds, isCurrent);
+    for await (const { head, chunk } of readRowsOfSegments(cluster, unreadSegments, signal)) {
+      readIds.add(head.id);
+      if (chunk === undefined) damagedIds.add(head.id);
     }
   }
 }
 
 export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
-  const recorded = segments.filter(({ seenAt }) => seenAt !== undefined).sort(compareByObservation);
-  const newest = recorded.at(-1);
-  if (newest === undefined) return undefined;
-  const latestOf = (times: readonly (number | undefined)[]): Date =>
+  const observedSegments = segments.filter(({ seenAt }) => seenAt !== undefined).sort(compareByObservation);
+  const newestSegment = observedSegments.at(-1);
+  if (newestSegment === undefined) return undefined;
+  const findLatestTime = (times: readonly (number | undefined)[]): Date =>
     new Date(times.reduce((most: number, each = 0) => Math.max(most, each), 0));
   return {
-    upToDateAt: latestOf([recorded[0]!.connectedAt, ...recorded.map(({ upToDateAt }) => upToDateAt)]),
-    isIdle: newest.after === newest.to,
+    upToDateAt: findLatestTime([
+      observedSegments[0]!.connectedAt,
+      ...observedSegments.map(({ upToDateAt }) => upToDateAt),
+    ]),
+    isIdle: newestSegment.after === newestSegment.to,
     nextRecordBy:
-      newest.nextRecordBy === undefined
+      newestSegment.nextRecordBy === undefined
         ? undefined
-        : latestOf(recorded.map(({ nextRecordBy }) => nextRecordBy)),
+        : findLatestTime(observedSegments.map(({ nextRecordBy }) => nextRecordBy)),
   };
 }
 
@@ -211,38 +221,43 @@ export async function findNewestWriteAfterSnapshot(
   signal?: AbortSignal,
 ): Promise<NewestWrite | undefined> {
   const isLive = summary.etcd.clusterId !== undefined;
-  const recent = isLive ? await readHistory(cluster, [summary], signal) : undefined;
-  const timelineEnd = recent && findTimelineEnd(recent, recent.timelines[0]!, summary, new Set(), true);
+  const recentHistory = isLive ? await readHistory(cluster, [summary], signal) : undefined;
+  const timelineEnd =
+    recentHistory && findTimelineEnd(recentHistory, recentHistory.timelines[0]!, summary, new Set(), true);
   const toNewestWrite = ({ segments, reached }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
-    segments.length === 0 ? undefined : { revision: reached, time: lastWriteTime(segments.at(-1)!) };
+    segments.length === 0 ? undefined : { revision: reached, time: getLastWriteTime(segments.at(-1)!) };
   if (timelineEnd !== undefined && timelineEnd.unusable === undefined)
     return toNewestWrite(planReplay(summary, Infinity, timelineEnd.segments));
-  const latest = await findLatestIntact(cluster, await listClusterObjects(cluster, signal));
-  if (latest?.id !== summary.id)
+  const latestSnapshot = await findLatestIntact(cluster, await listClusterObjects(cluster, signal));
+  if (latestSnapshot?.id !== summary.id)
     return toNewestWrite(planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal)));
 
   const history = await readHistorySinceLatest(cluster, summary, signal);
-  const current = findCurrentTimeline(history.timelines);
-  if (current === undefined || findNewerImport(history.timelines, current)?.id === summary.id)
+  const currentTimeline = findCurrentTimeline(history.timelines);
+  if (currentTimeline === undefined || findNewerImport(history.timelines, currentTimeline)?.id === summary.id)
     return undefined;
-  const pieces = isImport(current)
-    ? findNewerSegmentsWithoutBase(history, current)
-    : [findNewestPiece(current), ...findSegmentsWithoutBase(history, 0)];
-  const newest = pieces.toSorted(compareByObservation).at(-1);
-  if (newest === undefined) return undefined;
-  const revision = lastRevisionOf(newest);
+  const pieces = isImport(currentTimeline)
+    ? findNewerSegmentsWithoutBase(history, currentTimeline)
+    : [findNewestPiece(currentTimeline), ...findSegmentsWithoutBase(history, 0)];
+  const newestPiece = pieces.toSorted(compareByObservation).at(-1);
+  if (newestPiece === undefined) return undefined;
+  const revision = getLastRevision(newestPiece);
   // A file with the same last revision has the same data.
   if (
     !isLive &&
-    (revision === 1 || checkpointsMatch(findEndCheckpoint(newest), findEndCheckpoint(summary))) &&
-    revision === lastRevisionOf(summary)
+    (revision === 1 || checkpointsMatch(findEndCheckpoint(newestPiece), findEndCheckpoint(summary))) &&
+    revision === getLastRevision(summary)
   )
     return undefined;
-  const written = history.segments.findLast(({ after, to }) => to === revision && after < to);
-  const time = written === undefined ? new Date(observedAtMs(newest)) : lastWriteTime(written);
+  const lastWriteSegment = history.segments.findLast(({ after, to }) => to === revision && after < to);
+  const time =
+    lastWriteSegment === undefined
+      ? new Date(getObservationTimeMs(newestPiece))
+      : getLastWriteTime(lastWriteSegment);
   return {
     revision,
     time,
-    unusable: findTimelineEnd(history, current, current.snapshots.at(-1)!, new Set(), true).unusable,
+    unusable: findTimelineEnd(history, currentTimeline, currentTimeline.snapshots.at(-1)!, new Set(), true)
+      .unusable,
   };
 }

@@ -32,13 +32,13 @@ export async function verifyAllChangeLogs(
   for (const { snapshots, segments } of await readTimelines(cluster, intact, signal)) {
     if (!segments.some(({ hashes }) => hashes !== undefined)) continue;
     for (const [index, { id }] of snapshots.entries()) {
-      const verify = async (): Promise<Verification> =>
+      const runVerification = async (): Promise<Verification> =>
         verifyChangeLog({ cluster, ...(await resolveSnapshot({ cluster, id, markers })) }, segments, {
           upTo: snapshots[index + 1]?.revision,
           signal,
         });
       // The check reports corrupt objects itself.
-      const result = await ignoreObjectError(verify(), signal);
+      const result = await ignoreObjectError(runVerification(), signal);
       if (result !== undefined && result.status !== 'unverified') reports.push({ snapshot: id, ...result });
     }
   }

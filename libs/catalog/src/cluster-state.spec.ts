@@ -15,7 +15,7 @@ import {
   issueWriterCredential,
   listClusterObjects,
   newTimestampedId,
-  ownerRing,
+  createOwnerRing,
   putSegment,
   putReport,
   encryptRecord,
@@ -41,7 +41,7 @@ beforeEach(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'kloset-states-'));
   storage = await openStorage(folder);
   bundle = createMasterBundle();
-  const ring = ownerRing(bundle);
+  const ring = createOwnerRing(bundle);
   cluster = clusterByName(await createStore(storage, ring.store, []), ring, 'prod');
   await ensureClusterConfigObject(cluster, 'prod', [], now);
 });
@@ -115,7 +115,7 @@ describe('the state of a cluster', () => {
     const before = await put(20);
     const made = await put(3);
     const rotatedAt = new Date(now.getTime() - 10 * HOUR);
-    cluster = { ...cluster, ring: ownerRing(addEpoch(bundle, rotatedAt)) };
+    cluster = { ...cluster, ring: createOwnerRing(addEpoch(bundle, rotatedAt)) };
     expect(await state(4)).toMatchObject({
       newestVerified: before.id,
       state: 'too-old',
@@ -211,7 +211,7 @@ describe('the state of a cluster', () => {
       health: { status: 'healthy' },
     });
     // Segments that were written with a revoked key do not count.
-    cluster = { ...cluster, ring: ownerRing(addEpoch(bundle, new Date(now.getTime() - 10 * HOUR))) };
+    cluster = { ...cluster, ring: createOwnerRing(addEpoch(bundle, new Date(now.getTime() - 10 * HOUR))) };
     expect((await state(4)).changeLog).toBeUndefined();
   });
 
@@ -251,7 +251,7 @@ describe('the state of a cluster', () => {
     await report(50, drill);
     for (let hours = 48; hours > 30; hours--) await report(hours, { type: 'check', sound: hours === 31 });
     const writer = createCredentialRing(issueWriterCredential(bundle));
-    const own = ownerRing(createMasterBundle());
+    const own = createOwnerRing(createMasterBundle());
     const thief = { ...cluster, ring: { ...writer, keeperKey: () => own.keeperKey(1) } };
     await report(1, drill, thief);
     expect(await state(1, { maxDrillAgeMs: 51 * HOUR })).toMatchObject({

@@ -88,21 +88,27 @@ export async function readStoreStatus(
   const selectedClusters = (await listClusters(store, ring)).filter(
     ({ name }) => selectedName === undefined || name === selectedName,
   );
-  const withChangeLog = selectedClusters.length === 0 ? undefined : await listClustersWithChangeLog(store);
-  const stored = new Map<string, StoredEvidence>(
+  const clustersWithChangeLog =
+    selectedClusters.length === 0 ? undefined : await listClustersWithChangeLog(store);
+  const evidenceByCluster = new Map<string, StoredEvidence>(
     selectedName === undefined ? [] : [[selectedName, NOTHING_STORED]],
   );
   for (const { name, cluster } of selectedClusters)
-    stored.set(name, await readStoredEvidence(cluster, withChangeLog?.has(cluster.id) === true, options));
+    evidenceByCluster.set(
+      name,
+      await readStoredEvidence(cluster, clustersWithChangeLog?.has(cluster.id) === true, options),
+    );
   const { url } = store.storage;
-  const clusters = Array.from(stored, ([name, each]) => toClusterEvidence(name, url, each, options));
+  const clusters = Array.from(evidenceByCluster, ([name, each]) =>
+    toClusterEvidence(name, url, each, options),
+  );
   const storeEvidence = {
     name: url,
     isEmpty: clusters.length === 0,
     harmfulRules: (await findHarmfulRules(store.storage))?.flatMap((rule) =>
       rule.isFatal ? rule.message : [],
     ),
-    locks: [...stored].flatMap(([cluster, { expiringLock }]) =>
+    locks: [...evidenceByCluster].flatMap(([cluster, { expiringLock }]) =>
       expiringLock ? { cluster, ...expiringLock } : [],
     ),
   };
@@ -110,7 +116,7 @@ export async function readStoreStatus(
   return {
     list,
     clusters: clusters.map((evidence): ClusterState => {
-      const cluster = stored.get(evidence.name)!;
+      const cluster = evidenceByCluster.get(evidence.name)!;
       return {
         ...cluster,
         cluster: evidence.name,
@@ -149,15 +155,15 @@ function toClusterEvidence(
   stored: StoredEvidence,
   options: StatusOptions,
 ): ClusterEvidence {
-  const { newest, restorable, changeLog, lastCheck, dataLoss } = stored;
+  const { newest: newestSnapshot, restorable: restorableSnapshot, changeLog, lastCheck, dataLoss } = stored;
   return {
     ...stored.operations,
     name,
     store,
     policy: options,
     backups: {
-      latest: newest && toSnapshotEvidence(newest),
-      restorable: restorable && toSnapshotEvidence(restorable),
+      latest: newestSnapshot && toSnapshotEvidence(newestSnapshot),
+      restorable: restorableSnapshot && toSnapshotEvidence(restorableSnapshot),
       incomplete: stored.incomplete.map(({ id }) => id),
       revoked: stored.endedKeys,
       dataLoss: dataLoss && toDataLossEvidence(dataLoss),

@@ -9,8 +9,8 @@ import {
   compareByObservation,
   type HistoryPiece,
   isObservation,
-  lastRevisionOf,
-  observedAtMs,
+  getLastRevision,
+  getObservationTimeMs,
   readHistory,
   type SnapshotSummary,
   type StoredHistory,
@@ -32,19 +32,21 @@ export function findNewestPiece(timeline: Timeline): HistoryPiece {
   );
 }
 
-export function highestRevisionOf(timeline: Timeline): number {
-  return listPieces(timeline).reduce((highest, each) => Math.max(highest, lastRevisionOf(each)), 0);
+export function getHighestRevision(timeline: Timeline): number {
+  return listPieces(timeline).reduce((highest, each) => Math.max(highest, getLastRevision(each)), 0);
 }
 
 /** @returns the last import if no snapshot was taken from a running cluster */
 export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
-  const live = timelines
+  const liveTimelines = timelines
     .filter((each) => !isImport(each))
     .map((timeline) => ({ timeline, newest: findNewestPiece(timeline) }));
   // Version 0.1 recorded no evidence against a wrong clock, so the order of its snapshots decides.
-  const isOrderedByTime = live.some(({ timeline }) => timeline.snapshots.at(-1)!.etcd.timeline !== undefined);
-  if (isOrderedByTime) live.sort((a, b) => compareByObservation(a.newest, b.newest));
-  return live.at(-1)?.timeline ?? timelines.at(-1);
+  const isOrderedByTime = liveTimelines.some(
+    ({ timeline }) => timeline.snapshots.at(-1)!.etcd.timeline !== undefined,
+  );
+  if (isOrderedByTime) liveTimelines.sort((a, b) => compareByObservation(a.newest, b.newest));
+  return liveTimelines.at(-1)?.timeline ?? timelines.at(-1);
 }
 
 /** Returns the imported file that is newer than everything else, both by its time and by its revision. */
@@ -54,8 +56,8 @@ export function findNewerImport(
 ): SnapshotSummary | undefined {
   const file = timelines.findLast(isImport)?.snapshots[0];
   if (file === undefined || isImport(current) || file.insteadOf !== undefined) return undefined;
-  const isLater = observedAtMs(file) > observedAtMs(findNewestPiece(current));
-  return isLater && timelines.every((each) => isImport(each) || highestRevisionOf(each) < file.revision)
+  const isLater = getObservationTimeMs(file) > getObservationTimeMs(findNewestPiece(current));
+  return isLater && timelines.every((each) => isImport(each) || getHighestRevision(each) < file.revision)
     ? file
     : undefined;
 }
@@ -65,9 +67,9 @@ export function findSegmentsWithoutBase(
   { timelines, segments }: StoredHistory,
   afterMs: number,
 ): StoredHistory['segments'] {
-  const assigned = new Set(timelines.flatMap((timeline) => timeline.segments));
+  const assignedSegments = new Set(timelines.flatMap((timeline) => timeline.segments));
   return segments.filter(
-    (each) => !assigned.has(each) && isObservation(each) && observedAtMs(each) > afterMs,
+    (each) => !assignedSegments.has(each) && isObservation(each) && getObservationTimeMs(each) > afterMs,
   );
 }
 
@@ -79,10 +81,11 @@ export function findNewerSegmentsWithoutBase(
   history: StoredHistory,
   timeline: Timeline,
 ): StoredHistory['segments'] {
-  const newest = findNewestPiece(timeline);
+  const newestPiece = findNewestPiece(timeline);
   return findSegmentsWithoutBase(history, 0).filter(
     (each) =>
-      observedAtMs(each) > observedAtMs(newest) || (isImport(timeline) && each.to > lastRevisionOf(newest)),
+      getObservationTimeMs(each) > getObservationTimeMs(newestPiece) ||
+      (isImport(timeline) && each.to > getLastRevision(newestPiece)),
   );
 }
 
@@ -91,9 +94,9 @@ export function findNewerSegmentsWithoutBase(
  * its changes between its last upload and its next connection.
  */
 export function describeDoubtAboutOrder({ segments }: StoredHistory, timeline: Timeline): string | undefined {
-  const newestMs = observedAtMs(findNewestPiece(timeline));
+  const newestMs = getObservationTimeMs(findNewestPiece(timeline));
   const mayBeNewer = segments.filter(
-    (each) => observedAtMs(each) <= newestMs && newestMs < (each.connectedAt ?? 0),
+    (each) => getObservationTimeMs(each) <= newestMs && newestMs < (each.connectedAt ?? 0),
   );
   return mayBeNewer.every((each) => timeline.segments.includes(each))
     ? undefined
@@ -112,11 +115,12 @@ export async function readRecentHistory(
   readAllSnapshots: () => Promise<readonly SnapshotSummary[]>,
   signal: AbortSignal | undefined,
 ): Promise<StoredHistory> {
-  const [first] = recent;
-  if (first?.etcd.clusterId !== undefined) {
+  const [firstSnapshot] = recent;
+  if (firstSnapshot?.etcd.clusterId !== undefined) {
     const history = await readHistory(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
-    if (!hasFork && findSegmentsWithoutBase(history, observedAtMs(first)).length === 0) return history;
+    if (!hasFork && findSegmentsWithoutBase(history, getObservationTimeMs(firstSnapshot)).length === 0)
+      return history;
   }
   return readHistory(cluster, await readAllSnapshots(), signal);
 }

@@ -4,7 +4,7 @@
  * A view of a base snapshot with its change log knows the keys that were deleted up to its revision. Opening a view is expensive,
  * so the activity counts in the segment headers select the base snapshots that are worth opening.
  */
-import { resourceKind } from '@etcd-kloset/change-log';
+import { getResourceKind } from '@etcd-kloset/change-log';
 import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
 import { isRoutinelyDeletedKind, planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
@@ -56,38 +56,40 @@ export async function listDeletedKeys(
   readonly recreatedCount: number;
   readonly newestWriteAt: Date | undefined;
 }> {
-  const newest = ranges.findLast(({ isCurrentTimeline }) => isCurrentTimeline);
-  if (newest === undefined)
+  const currentRange = ranges.findLast(({ isCurrentTimeline }) => isCurrentTimeline);
+  if (currentRange === undefined)
     return { items: [], truncated: false, recreatedCount: 0, newestWriteAt: undefined };
   const { since, until, routine, recreated = false, matches, limit } = query;
-  const findTime = createWriteTimeLookup(newest.timeline);
-  const latest = newest.snapshots.at(-1)!;
-  const sources = chooseViewsWithDeletions(newest.timeline, query).reverse();
+  const findTime = createWriteTimeLookup(currentRange.timeline);
+  const latestSnapshot = currentRange.snapshots.at(-1)!;
+  const sources = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
   const deletedObjects = new Map<string, DeletedObject>();
   const deletedNamespaces = new Set<string | undefined>();
-  let searched = 0;
+  let searchedCount = 0;
   for (const { snapshot, revision } of sources.slice(0, MAX_VIEWS)) {
     if (deletedObjects.size > limit) break;
-    searched++;
+    searchedCount++;
     await withView(snapshot, revision, async (view) => {
-      const classify = (key: string) => classifyKey(key, view.kubernetes);
+      const classifyViewKey = (key: string) => classifyKey(key, view.kubernetes);
       const isCandidate = (key: string): boolean =>
-        !deletedObjects.has(key) && (routine || classify(key) !== 'routine') && matches(key, view.kubernetes);
-      const deleted =
-        (await view.deleted?.((key) => isCandidate(key) || classify(key) === 'namespace', true)) ?? [];
+        !deletedObjects.has(key) &&
+        (routine || classifyViewKey(key) !== 'routine') &&
+        matches(key, view.kubernetes);
+      const deletedKeys =
+        (await view.deleted?.((key) => isCandidate(key) || classifyViewKey(key) === 'namespace', true)) ?? [];
       // The newest deletion comes first, so a namespace precedes the objects that were deleted with it.
-      for (const { entry, at } of deleted.toSorted((a, b) => b.at - a.at)) {
+      for (const { entry, at: deletionRevision } of deletedKeys.toSorted((a, b) => b.at - a.at)) {
         const { name, namespace } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
-        const category = classify(entry.latin1);
+        const category = classifyViewKey(entry.latin1);
         if (category === 'namespace') deletedNamespaces.add(name);
         if (!isCandidate(entry.latin1)) continue;
         if (!routine && category === 'workload' && !deletedNamespaces.has(namespace)) continue;
-        const deletedAt = findTime(at)!;
+        const deletedAt = findTime(deletionRevision)!;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
         deletedObjects.set(entry.latin1, {
           entry,
           snapshot,
-          deletedRevision: at,
+          deletedRevision: deletionRevision,
           deletedAt,
           isRecreated: false,
           prefixes: view.kubernetes,
@@ -96,14 +98,18 @@ export async function listDeletedKeys(
     });
   }
   if (deletedObjects.size > 0) {
-    await withView(latest.id, newest.to > latest.revision ? newest.to : undefined, async (view) => {
-      for await (const block of view.entries()) {
-        for (const { latin1 } of block) {
-          const object = deletedObjects.get(latin1);
-          if (object !== undefined) deletedObjects.set(latin1, { ...object, isRecreated: true });
+    await withView(
+      latestSnapshot.id,
+      currentRange.to > latestSnapshot.revision ? currentRange.to : undefined,
+      async (view) => {
+        for await (const block of view.entries()) {
+          for (const { latin1 } of block) {
+            const object = deletedObjects.get(latin1);
+            if (object !== undefined) deletedObjects.set(latin1, { ...object, isRecreated: true });
+          }
         }
-      }
-    });
+      },
+    );
   }
   const objects = [...deletedObjects.values()];
   const items = objects
@@ -111,9 +117,11 @@ export async function listDeletedKeys(
     .sort((a, b) => b.deletedRevision - a.deletedRevision);
   return {
     items: items.slice(0, limit),
-    truncated: items.length > limit || searched < sources.length,
+    truncated: items.length > limit || searchedCount < sources.length,
     recreatedCount: objects.filter(({ isRecreated }) => isRecreated).length,
-    newestWriteAt: new Date(Math.max(Date.parse(latest.time), newest.changeLogUntil?.getTime() ?? 0)),
+    newestWriteAt: new Date(
+      Math.max(Date.parse(latestSnapshot.time), currentRange.changeLogUntil?.getTime() ?? 0),
+    ),
   };
 }
 
@@ -124,7 +132,7 @@ function classifyKey(
   key: string,
   prefixes: readonly string[],
 ): 'namespace' | 'workload' | 'routine' | 'other' {
-  const kind = resourceKind(Buffer.from(key, 'latin1'), prefixes);
+  const kind = getResourceKind(Buffer.from(key, 'latin1'), prefixes);
   if (kind === 'namespaces') return 'namespace';
   if (WORKLOAD_KINDS.has(kind)) return 'workload';
   return isRoutinelyDeletedKind(kind) ? 'routine' : 'other';
@@ -135,18 +143,20 @@ function chooseViewsWithDeletions(
   { snapshots, segments }: Timeline,
   query: DeletedKeyQuery,
 ): { snapshot: string; revision: number | undefined }[] {
-  let covered = -Infinity;
+  let coveredRevision = -Infinity;
   return snapshots.flatMap((snapshot, index) => {
     const target = snapshots[index + 1]?.revision ?? Infinity;
     const plan = planReplay(snapshot, target, segments);
-    const last = plan.segments.findLast((segment) => mayHaveDeletions(segment, query));
+    const lastSegment = plan.segments.findLast((segment) => mayHaveDeletions(segment, query));
     // If no change log leads to a snapshot, only the snapshot knows the deletions that etcd had not yet compacted.
     const takenAt = Date.parse(snapshot.time);
     const isOnlySource =
-      covered < snapshot.revision && takenAt >= +query.since && takenAt <= +(query.until ?? Infinity);
-    covered = plan.reached;
-    if (snapshot.encoding !== 'rows' || (last === undefined && !isOnlySource)) return [];
-    return [{ snapshot: snapshot.id, revision: last && Math.min(last.to, plan.reached, target) }];
+      coveredRevision < snapshot.revision && takenAt >= +query.since && takenAt <= +(query.until ?? Infinity);
+    coveredRevision = plan.reached;
+    if (snapshot.encoding !== 'rows' || (lastSegment === undefined && !isOnlySource)) return [];
+    return [
+      { snapshot: snapshot.id, revision: lastSegment && Math.min(lastSegment.to, plan.reached, target) },
+    ];
   });
 }
 

@@ -33,22 +33,22 @@ export async function findExpiringLock(
   if (lock === undefined || !(await usesLocks(cluster.store))) return undefined;
   const periodMs = lock.requestedTerms && lock.requestedTerms.days * DAY_MS;
   try {
-    const { needs = [] } = (await ignoreObjectError(readPlainRecord(cluster, snapshot))) ?? {};
+    const { needs: neededObjects = [] } = (await ignoreObjectError(readPlainRecord(cluster, snapshot))) ?? {};
     const names = [
       STORE_FILE,
       ...configs.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
-      ...needs
+      ...neededObjects
         .slice(0, SAMPLED_OBJECTS)
         .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
     ];
     const locks = await Promise.all(names.map((name) => lock.getLock(name)));
-    const until = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
+    const earliestExpiry = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
     // Writers cannot read a bucket's default period. It is at most the time from the store's creation to this expiry.
     const warnMs =
       periodMs === undefined
-        ? Math.min(2 * DAY_MS, (until - Date.parse(created)) / 4)
+        ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(created)) / 4)
         : Math.min(7 * DAY_MS, periodMs / 4);
-    return until - +now < warnMs ? { until: new Date(until).toISOString() } : undefined;
+    return earliestExpiry - +now < warnMs ? { until: new Date(earliestExpiry).toISOString() } : undefined;
   } catch (error) {
     if (!isStorageError(error) || error.retryable) throw error;
     const mayExpire = periodMs !== undefined && +now - Date.parse(created) > 0.75 * periodMs;

@@ -28,7 +28,7 @@ export {
   type RestorePoint,
   type TargetTime,
 } from './resolve-restore-point.ts';
-export { chooseBaseSnapshot, listRestoreRanges, rangeEndTime } from './restore-ranges.ts';
+export { chooseBaseSnapshot, listRestoreRanges, getRangeEndTime } from './restore-ranges.ts';
 export { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 export { listDeletedKeys } from './deleted-keys.ts';
 export { describeMassDeletion, summarizeTimeline } from './timeline-summary.ts';

@@ -2,7 +2,7 @@ import { type KeyEntry, type KeyVersion, viewSnapshot } from '@etcd-kloset/inspe
 import { type Cluster, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { decodeObject, type Json } from '@etcd-kloset/kubernetes';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { openSnapshot, revisionRange } from '@etcd-kloset/restore';
+import { openSnapshot, getRevisionRange } from '@etcd-kloset/restore';
 import { type RevisionAtTime } from './revision-at-time.ts';
 
 /** Only the most active Lease objects are read. The scheduler and the controller manager renew theirs every two seconds. */
@@ -28,8 +28,8 @@ export async function findRevisionByLeaseRenewals(
   const renewals = await readLeaseRenewals(await openSnapshot(store, ring, id, cluster), signal);
   const firstLater = renewals.findIndex(({ at }) => at > time);
   if (renewals.length === 0 || firstLater === 0) return renewals[0]?.at;
-  const { revision, at } = renewals.at(firstLater === -1 ? -1 : firstLater - 1)!;
-  return { revision, written: at, next: renewals[firstLater]?.at };
+  const { revision, at: renewedAt } = renewals.at(firstLater === -1 ? -1 : firstLater - 1)!;
+  return { revision, written: renewedAt, next: renewals[firstLater]?.at };
 }
 
 /**
@@ -43,15 +43,15 @@ async function readLeaseRenewals(
   signal: AbortSignal | undefined,
 ): Promise<readonly Renewal[]> {
   const view = await viewSnapshot(snapshot, { signal });
-  const { from } = revisionRange(snapshot.summary);
+  const { from } = getRevisionRange(snapshot.summary);
   const leases: KeyEntry[] = [];
   for (const prefix of view.kubernetes) {
     const range = { prefix: Buffer.from(`${prefix}leases/`, 'latin1'), signal };
     for await (const block of view.entries(range)) leases.push(...block);
   }
-  const busiest = leases.sort((a, b) => b.version - a.version).slice(0, MAX_LEASES);
+  const busiestLeases = leases.sort((a, b) => b.version - a.version).slice(0, MAX_LEASES);
   const versions: KeyVersion[] = [];
-  for (const { key } of busiest) versions.push(...(await view.versions(key)));
+  for (const { key } of busiestLeases) versions.push(...(await view.versions(key)));
   const leaseVersions = versions.filter(({ isDeleted, modRevision }) => !isDeleted && modRevision >= from);
   const renewals: Renewal[] = [];
   await view.read(

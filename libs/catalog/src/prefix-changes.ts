@@ -3,7 +3,7 @@ import {
   type Cluster,
   type DecodedRows,
   decodeRowsPayload,
-  lastWriteTime,
+  getLastWriteTime,
   type SnapshotSummary,
   createTableLoader,
 } from '@etcd-kloset/kloset';
@@ -42,47 +42,48 @@ export async function* listPrefixChanges(
   { cluster, summaries, changeLog, signal }: History,
   prefix: Uint8Array,
 ): AsyncGenerator<PrefixChanges> {
-  const reading = abortableCluster(cluster, signal);
+  const clusterWithSignal = abortableCluster(cluster, signal);
   /** Yields the changes in the segments after a snapshot, and returns where they end. */
   async function* listChangeLogChanges(
     base: SnapshotSummary,
     upTo: number,
   ): AsyncGenerator<PrefixChanges, [number, string]> {
-    let [reached, after] = [base.revision, base.time];
+    let [reachedRevision, afterTime] = [base.revision, base.time];
     for await (const segment of changeLog.segments(base, upTo, signal)) {
       const counter = new ChangeCounter(prefix, segment.after, segment.to);
       const rows = decodeRowsPayload(segment.index, undefined);
       for (let row = 0; row < rows.count; row++) counter.add(rows, row);
-      const until = lastWriteTime(segment.head).toISOString();
-      yield* counter.result({ summary: base, after, until });
-      [reached, after] = [segment.to, until];
+      const untilTime = getLastWriteTime(segment.head).toISOString();
+      yield* counter.result({ summary: base, after: afterTime, until: untilTime });
+      [reachedRevision, afterTime] = [segment.to, untilTime];
     }
-    return [reached, after];
+    return [reachedRevision, afterTime];
   }
 
-  let previous: SnapshotSummary | undefined;
+  let previousSnapshot: SnapshotSummary | undefined;
   let previousChunks = new Set<string>();
   for await (const { summary, map } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
-    const isContinued = previous !== undefined && changeLog.isSameTimeline(previous, summary);
+    const isContinued = previousSnapshot !== undefined && changeLog.isSameTimeline(previousSnapshot, summary);
     const end =
-      previous && (yield* listChangeLogChanges(previous, isContinued ? summary.revision : Infinity));
-    const [since, after] = isContinued ? end! : [summary.compactRevision, undefined];
-    if (since < summary.revision) {
+      previousSnapshot &&
+      (yield* listChangeLogChanges(previousSnapshot, isContinued ? summary.revision : Infinity));
+    const [sinceRevision, afterTime] = isContinued ? end! : [summary.compactRevision, undefined];
+    if (sinceRevision < summary.revision) {
       const rowChunks = map.rowChunks.filter(({ digest }) => !isContinued || !previousChunks.has(digest));
-      const counter = new ChangeCounter(prefix, since, summary.revision);
+      const counter = new ChangeCounter(prefix, sinceRevision, summary.revision);
       await forEachKeyRow(
-        { cluster: reading, map: { ...map, rowChunks } },
-        createTableLoader(reading, map.tables),
+        { cluster: clusterWithSignal, map: { ...map, rowChunks } },
+        createTableLoader(clusterWithSignal, map.tables),
         (rows, row) => counter.add(rows, row),
         signal,
       );
-      yield* counter.result({ summary, after, until: summary.time });
+      yield* counter.result({ summary, after: afterTime, until: summary.time });
     }
-    previous = summary;
+    previousSnapshot = summary;
     previousChunks = new Set(map.rowChunks.map(({ digest }) => digest));
   }
-  if (previous !== undefined) yield* listChangeLogChanges(previous, Infinity);
+  if (previousSnapshot !== undefined) yield* listChangeLogChanges(previousSnapshot, Infinity);
 }
 
 /** Counts the changes to keys with a prefix, in the revisions greater than `after` and up to `to`. Rows must come in revision order. */

@@ -15,7 +15,7 @@ import {
 } from '@etcd-kloset/snapshot-io/testing';
 import {
   deriveSnapshotAtRevision,
-  chunksOfSnapshot,
+  listSnapshotChunks,
   openSnapshot,
   planThaw,
   restoreToFile,
@@ -254,7 +254,7 @@ describe('replaying a change log without timeline numbers', () => {
     writes.push({ main: 70, key: '/large', value: large });
     await put(30, 70);
     const moment = await deriveSnapshotAtRevision(snapshot, 70);
-    const wanted = chunksOfSnapshot(moment, { database: true, attachments: false });
+    const wanted = listSnapshotChunks(moment, { database: true, attachments: false });
     const plan = await planThaw(
       moment.cluster,
       new Map([...wanted.keys()].map((digest) => [digest, undefined])),

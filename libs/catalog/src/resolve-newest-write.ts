@@ -1,7 +1,7 @@
 /* Resolves `--time now`: the newest write that is stored and intact. Anything newer that is left out gives a warning. */
 import {
-  lastRevisionOf,
-  observedAtMs,
+  getLastRevision,
+  getObservationTimeMs,
   readHistory,
   type SnapshotSummary,
   type StoredHistory,
@@ -46,26 +46,30 @@ export async function resolveNewestWrite(
   }
   let history = await readHistorySinceLatest(cluster, summary, signal);
   let timeline = findCurrentTimeline(history.timelines)!;
-  const latest = timeline.snapshots.at(-1)!;
+  const latestSnapshot = timeline.snapshots.at(-1)!;
   if (summary.source === 'cluster') await requireUnambiguousName(namedSnapshot);
-  if (latest.id !== summary.id || summary.source === 'file')
-    await requireUnambiguousName({ cluster, summary: latest });
+  if (latestSnapshot.id !== summary.id || summary.source === 'file')
+    await requireUnambiguousName({ cluster, summary: latestSnapshot });
   const file = findNewerImport(history.timelines, timeline);
   if (file !== undefined) {
-    const at = { revision: file.revision, written: new Date(file.time), next: undefined };
-    const warning = `the newest stored write is in the imported file ${file.id}. The last backup of the running cluster is ${latest.id}`;
-    return { snapshot: file.id, revision: undefined, at, warnings: [warning] };
+    const restorePoint = { revision: file.revision, written: new Date(file.time), next: undefined };
+    const warning = `the newest stored write is in the imported file ${file.id}. The last backup of the running cluster is ${latestSnapshot.id}`;
+    return { snapshot: file.id, revision: undefined, at: restorePoint, warnings: [warning] };
   }
 
-  let base = latest;
-  if ((await findKnownDamage(cluster, [{ ...timeline, snapshots: [latest] }], signal)).has(latest.id)) {
+  let base = latestSnapshot;
+  if (
+    (await findKnownDamage(cluster, [{ ...timeline, snapshots: [latestSnapshot] }], signal)).has(
+      latestSnapshot.id,
+    )
+  ) {
     history = await readHistory(cluster, (await readSnapshotCatalog(cluster)).intact, signal);
     timeline = findCurrentTimeline(history.timelines)!;
-    const damaged = await findKnownDamage(cluster, [timeline], signal);
-    base = timeline.snapshots.findLast(({ id }) => !damaged.has(id)) ?? latest;
+    const damagedIds = await findKnownDamage(cluster, [timeline], signal);
+    base = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
   }
   const end = await findIntactTimelineEnd(cluster, [history, timeline, base, true], signal);
-  return toRestorePoint(end, [...listDoubts(history, timeline, latest, end)]);
+  return toRestorePoint(end, [...listDoubts(history, timeline, latestSnapshot, end)]);
 }
 
 /** Returns the intact snapshots together with the named one, which may be forgotten or incomplete. */
@@ -73,10 +77,10 @@ export async function listWithNamedSnapshot({
   cluster,
   summary,
 }: NamedSnapshot): Promise<readonly SnapshotSummary[]> {
-  const { intact } = await readSnapshotCatalog(cluster);
-  return intact.some(({ id }) => id === summary.id)
-    ? intact
-    : [...intact, summary].sort((a, b) => (a.id < b.id ? -1 : 1));
+  const { intact: intactSnapshots } = await readSnapshotCatalog(cluster);
+  return intactSnapshots.some(({ id }) => id === summary.id)
+    ? intactSnapshots
+    : [...intactSnapshots, summary].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 function* listDoubts(
@@ -85,17 +89,17 @@ function* listDoubts(
   latest: SnapshotSummary,
   end: TimelineEnd,
 ): Generator<string> {
-  const newest = findNewestPiece(timeline);
-  if (end.revision < lastRevisionOf(latest))
+  const newestPiece = findNewestPiece(timeline);
+  if (end.revision < getLastRevision(latest))
     yield `snapshot ${latest.id} has newer writes, but an object that it needs is missing or corrupt`;
-  else if (end.revision > lastRevisionOf(newest))
-    yield `etcd was last seen at revision ${lastRevisionOf(newest)}. The later revisions up to ${end.revision} may have been undone since`;
+  else if (end.revision > getLastRevision(newestPiece))
+    yield `etcd was last seen at revision ${getLastRevision(newestPiece)}. The later revisions up to ${end.revision} may have been undone since`;
   const file = timelines.findLast(isImport)?.snapshots[0];
   if (
     file !== undefined &&
     !isImport(timeline) &&
-    observedAtMs(file) > observedAtMs(newest) &&
-    lastRevisionOf(file) !== end.revision
+    getObservationTimeMs(file) > getObservationTimeMs(newestPiece) &&
+    getLastRevision(file) !== end.revision
   )
     yield `the imported file ${file.id} has a later time, but nothing shows that it has newer writes. Name it to restore it`;
 }
@@ -110,7 +114,7 @@ function toRestorePoint(
       : [`newer changes are stored, but cannot be restored from snapshot ${base.id}: ${unusable}`];
   return {
     snapshot: base.id,
-    revision: revision > lastRevisionOf(base) ? revision : undefined,
+    revision: revision > getLastRevision(base) ? revision : undefined,
     at: { revision, written: time, next: undefined },
     warnings: [...unusableChangeWarnings, ...doubts],
   };

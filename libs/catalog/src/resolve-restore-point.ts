@@ -81,8 +81,8 @@ export async function resolveRestorePoint(
   signal?: AbortSignal,
 ): Promise<RestorePoint> {
   const store = withRestoreMemo(opened.store);
-  const choose = () => resolveOnce({ store, ring: opened.ring }, request, signal);
-  const point = await chooseConfirmedPoint(store, request.time, choose, signal);
+  const resolvePoint = () => resolveOnce({ store, ring: opened.ring }, request, signal);
+  const point = await chooseConfirmedPoint(store, request.time, resolvePoint, signal);
   // The caller may write through the cluster, or keep it for long, so it gets its own handle back.
   return { ...point, cluster: { ...point.cluster, store: opened.store } };
 }
@@ -107,7 +107,7 @@ async function resolveOnce(
       : { ...content, warnings: [] };
   const namedSnapshot = { cluster, summary, isLatest };
   if (isLatest && !isPointInTime) await requireUnambiguousName(namedSnapshot);
-  const resolved: Resolved =
+  const resolvedPoint: Resolved =
     time === 'now'
       ? await resolveNewestWrite(namedSnapshot, signal)
       : time !== undefined
@@ -115,15 +115,20 @@ async function resolveOnce(
         : revision !== undefined && isLatest
           ? await resolveRevision(namedSnapshot, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };
-  const ofSnapshot =
+  const snapshotWarnings =
     isLatest && isPointInTime
       ? await listHistoryWarnings(namedSnapshot)
       : await listSnapshotWarnings(namedSnapshot);
   return {
-    ...resolved,
+    ...resolvedPoint,
     cluster,
     warnings: [
-      ...new Set([...(doubt === undefined ? [] : [doubt]), ...warnings, ...ofSnapshot, ...resolved.warnings]),
+      ...new Set([
+        ...(doubt === undefined ? [] : [doubt]),
+        ...warnings,
+        ...snapshotWarnings,
+        ...resolvedPoint.warnings,
+      ]),
     ],
   };
 }
@@ -135,11 +140,12 @@ async function readNamedSummary(
   mayUseOlder: boolean,
 ): Promise<{ summary: SnapshotSummary; warnings: string[] }> {
   const summary = await ignoreObjectError(readSummary(cluster, id));
-  const older =
+  const olderSnapshot =
     summary === undefined && mayUseOlder ? (await readSnapshotCatalog(cluster)).intact.at(-1) : undefined;
-  if (older === undefined) return { summary: summary ?? (await readSummary(cluster, id)), warnings: [] };
+  if (olderSnapshot === undefined)
+    return { summary: summary ?? (await readSummary(cluster, id)), warnings: [] };
   return {
-    summary: older,
+    summary: olderSnapshot,
     warnings: [`the record of the latest snapshot, ${id}, cannot be read, so newer writes may be left out`],
   };
 }
@@ -147,16 +153,16 @@ async function readNamedSummary(
 /** Warns if another cluster has used the name, and about unreadable records that an imported file keeps from being `latest`. */
 async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise<string[]> {
   if (summary.source === 'cluster' && summary.insteadOf === undefined) return listContestWarnings(summary);
-  const { intact, unreadable } = await readSnapshotCatalog(cluster);
-  const backups = intact.filter(({ source }) => source === 'cluster');
+  const { intact: intactSnapshots, unreadable: unreadableSnapshots } = await readSnapshotCatalog(cluster);
+  const backups = intactSnapshots.filter(({ source }) => source === 'cluster');
   const unambiguousBackup = backups.findLast(({ insteadOf }) => insteadOf === undefined);
-  const warnings = unreadable
+  const warnings = unreadableSnapshots
     .filter(({ id }) => (unambiguousBackup?.id ?? '') < id && id < summary.id)
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
-  const last = backups.at(-1);
-  if (last === undefined || (await findDataLoss(cluster, last)) !== undefined) return warnings;
-  const ambiguity = await findNameAmbiguity({ cluster, summary: last });
-  return [...warnings, ...(ambiguity === undefined ? listContestWarnings(last) : [ambiguity])];
+  const lastBackup = backups.at(-1);
+  if (lastBackup === undefined || (await findDataLoss(cluster, lastBackup)) !== undefined) return warnings;
+  const ambiguity = await findNameAmbiguity({ cluster, summary: lastBackup });
+  return [...warnings, ...(ambiguity === undefined ? listContestWarnings(lastBackup) : [ambiguity])];
 }
 
 function listContestWarnings(summary: SnapshotSummary): string[] {
@@ -178,10 +184,12 @@ export async function listSnapshotWarnings({ cluster, summary, isLatest }: Named
   if (ambiguity !== undefined) return [ambiguity];
   if (!isLatest) return [];
   if (summary.source !== 'file') return listContestWarnings(summary);
-  const live = (await readSnapshotCatalog(cluster)).intact.findLast(({ source }) => source === 'cluster');
-  return live === undefined
+  const liveBackup = (await readSnapshotCatalog(cluster)).intact.findLast(
+    ({ source }) => source === 'cluster',
+  );
+  return liveBackup === undefined
     ? []
     : [
-        `the latest snapshot, ${summary.id}, is an imported file. The last backup of the running cluster is ${live.id}`,
+        `the latest snapshot, ${summary.id}, is an imported file. The last backup of the running cluster is ${liveBackup.id}`,
       ];
 }

@@ -1,7 +1,7 @@
 /* Resolves `latest --revision N`. After a rollback, one number stands for different data, and `latest` means the current timeline. */
 import {
   createReplayPlanner,
-  lastRevisionOf,
+  getLastRevision,
   type SnapshotSummary,
   type Timeline,
 } from '@etcd-kloset/kloset';
@@ -13,12 +13,12 @@ import {
   findCurrentTimeline,
   findNewerSegmentsWithoutBase,
   findNewestPiece,
-  highestRevisionOf,
+  getHighestRevision,
   isImport,
 } from './current-timeline.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { locateRevision, readRestorePoints, type RevisionLocation } from './restore-point-catalog.ts';
-import { rangeEndTime } from './restore-ranges.ts';
+import { getRangeEndTime } from './restore-ranges.ts';
 
 export async function resolveRevision(
   { cluster, summary }: NamedSnapshot,
@@ -27,19 +27,19 @@ export async function resolveRevision(
 ): Promise<Resolved> {
   const { ranges, history } = await readRestorePoints(cluster, signal);
   const timeline = findCurrentTimeline(history.timelines)!;
-  const latest = timeline.snapshots.at(-1)!;
+  const latestSnapshot = timeline.snapshots.at(-1)!;
   const matches = locateRevision(ranges, revision);
-  const current = matches.find(({ range }) => range.isCurrentTimeline);
-  const earlier = matches.filter((each) => each !== current && !isImport(each.range.timeline));
-  const resolved = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
+  const currentMatch = matches.find(({ range }) => range.isCurrentTimeline);
+  const earlierMatches = matches.filter((each) => each !== currentMatch && !isImport(each.range.timeline));
+  const toResolvedPoint = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
     snapshot: base.id,
     revision,
     at: undefined,
     warnings,
   });
 
-  const ambiguousSnapshot = [summary, latest].find(
-    (each) => each.insteadOf !== undefined && (each.source === 'cluster' || each === latest),
+  const ambiguousSnapshot = [summary, latestSnapshot].find(
+    (each) => each.insteadOf !== undefined && (each.source === 'cluster' || each === latestSnapshot),
   );
   if (ambiguousSnapshot !== undefined) {
     // A revision that only the history before a data loss has reached is not ambiguous.
@@ -49,9 +49,9 @@ export async function resolveRevision(
     const rivals = history.timelines.filter(({ snapshots }) =>
       snapshots.some(({ insteadOf }) => insteadOf === ambiguousSnapshot.insteadOf),
     );
-    if (unambiguousMatch === undefined || rivals.some((each) => highestRevisionOf(each) >= revision))
+    if (unambiguousMatch === undefined || rivals.some((each) => getHighestRevision(each) >= revision))
       await requireUnambiguousName({ cluster, summary: ambiguousSnapshot });
-    return resolved(unambiguousMatch!.base, [
+    return toResolvedPoint(unambiguousMatch!.base, [
       (await findNameAmbiguity({ cluster, summary: ambiguousSnapshot }))!,
     ]);
   }
@@ -62,12 +62,12 @@ export async function resolveRevision(
     parent,
     etcd: { linkedRevision = 0 },
   } = timeline.snapshots[0]!;
-  const common = earlier.find(({ range }) =>
+  const sharedHistoryMatch = earlierMatches.find(({ range }) =>
     range.snapshots.some((each) => each.id === parent && revision <= Math.min(each.revision, linkedRevision)),
   );
-  if (current === undefined && common !== undefined)
-    return resolved(common.base, [
-      `revision ${revision} is taken from snapshot ${common.base.id} of an earlier timeline, which the current timeline continues`,
+  if (currentMatch === undefined && sharedHistoryMatch !== undefined)
+    return toResolvedPoint(sharedHistoryMatch.base, [
+      `revision ${revision} is taken from snapshot ${sharedHistoryMatch.base.id} of an earlier timeline, which the current timeline continues`,
     ]);
 
   // A backup of another cluster under the same name also starts a timeline, and this store may not hold that backup.
@@ -77,18 +77,19 @@ export async function resolveRevision(
   const numbers = new Set(firstSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
   const isRolledBack =
     numbers.size > Math.max(...numbers) - Math.min(...numbers) &&
-    firstSnapshots.every((each) => isSameEtcd(each, latest));
+    firstSnapshots.every((each) => isSameEtcd(each, latestSnapshot));
   // In version 0.2, a higher number on an older snapshot means that times and rollbacks contradict each other.
   const isCertain =
-    latest.etcd.linkedRevision !== undefined ||
-    !earlier.some(
+    latestSnapshot.etcd.linkedRevision !== undefined ||
+    !earlierMatches.some(
       ({ base: { etcd } }) =>
-        etcd.clusterId === latest.etcd.clusterId && (etcd.timeline ?? 0) > (latest.etcd.timeline ?? Infinity),
+        etcd.clusterId === latestSnapshot.etcd.clusterId &&
+        (etcd.timeline ?? 0) > (latestSnapshot.etcd.timeline ?? Infinity),
     );
-  if (earlier.length > 0 && (current === undefined || !isCertain)) {
+  if (earlierMatches.length > 0 && (currentMatch === undefined || !isCertain)) {
     throw new SnapshotOperationError(
       'moment.ambiguous',
-      current === undefined
+      currentMatch === undefined
         ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${isRolledBack ? 'the history before a rollback' : 'another timeline'}`
         : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
       {
@@ -98,43 +99,45 @@ export async function resolveRevision(
     );
   }
   const file =
-    current === undefined ? matches.findLast(({ base }) => base.insteadOf === undefined) : undefined;
+    currentMatch === undefined ? matches.findLast(({ base }) => base.insteadOf === undefined) : undefined;
   if (file !== undefined)
-    return resolved(file.base, [
+    return toResolvedPoint(file.base, [
       `revision ${revision} is taken from the imported file ${file.base.id}. Nothing links that file to the latest snapshot`,
     ]);
 
   const warnings: string[] = [];
-  if (earlier.length > 0)
+  if (earlierMatches.length > 0)
     warnings.push(
-      `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'another timeline'}, name snapshot ${formatTimelineChoices(earlier)}`,
+      `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'another timeline'}, name snapshot ${formatTimelineChoices(earlierMatches)}`,
     );
-  const unlinked = current && findUnlinkedSnapshot(timeline, revision);
-  if (unlinked !== undefined)
+  const unlinkedSnapshot = currentMatch && findUnlinkedSnapshot(timeline, revision);
+  if (unlinkedSnapshot !== undefined)
     warnings.push(
-      `the store has a gap between revision ${revision} and snapshot ${unlinked.id}, so it cannot show that no restore has undone that revision since`,
+      `the store has a gap between revision ${revision} and snapshot ${unlinkedSnapshot.id}, so it cannot show that no restore has undone that revision since`,
     );
   const doubt = describeDoubtAboutOrder(history, timeline);
   if (doubt !== undefined) warnings.push(doubt);
-  const newest = findNewestPiece(timeline);
+  const newestPiece = findNewestPiece(timeline);
   if (findNewerSegmentsWithoutBase(history, timeline).length > 0)
     warnings.push(
       'the newest changes belong to a timeline that has no snapshot, so this revision is taken from an earlier one',
     );
-  else if (current !== undefined && revision > lastRevisionOf(newest))
+  else if (currentMatch !== undefined && revision > getLastRevision(newestPiece))
     warnings.push(
-      `etcd was last seen at revision ${lastRevisionOf(newest)}. Revision ${revision} may have been undone since`,
+      `etcd was last seen at revision ${getLastRevision(newestPiece)}. Revision ${revision} may have been undone since`,
     );
   // If no range has the revision, opening the nearest snapshot explains which revisions are missing.
-  const nearest = timeline.snapshots.findLast((each) => Math.max(1, each.compactRevision) <= revision);
-  return resolved(current?.base ?? nearest ?? latest, warnings);
+  const nearestSnapshot = timeline.snapshots.findLast(
+    (each) => Math.max(1, each.compactRevision) <= revision,
+  );
+  return toResolvedPoint(currentMatch?.base ?? nearestSnapshot ?? latestSnapshot, warnings);
 }
 
 function formatTimelineChoices(locations: readonly RevisionLocation[]): string {
   return locations
     .map(
       ({ range, base }) =>
-        `${base.id} (timeline ${range.timeline.number}, which ends at ${rangeEndTime(range)})`,
+        `${base.id} (timeline ${range.timeline.number}, which ends at ${getRangeEndTime(range)})`,
     )
     .join(' or ');
 }
@@ -145,15 +148,18 @@ function findUnlinkedSnapshot(
   revision: number,
 ): SnapshotSummary | undefined {
   const planReplay = createReplayPlanner(segments);
-  let reached = 0;
+  let reachedRevision = 0;
   for (const [index, snapshot] of snapshots.entries()) {
     const { compactRevision, etcd } = snapshot;
     const isLinked =
-      reached > compactRevision ||
-      reached >= lastRevisionOf(snapshot) ||
-      (etcd.linkedRevision ?? 0) >= reached;
-    if (revision < compactRevision && revision <= reached && !isLinked) return snapshot;
-    reached = Math.max(reached, planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity).reached);
+      reachedRevision > compactRevision ||
+      reachedRevision >= getLastRevision(snapshot) ||
+      (etcd.linkedRevision ?? 0) >= reachedRevision;
+    if (revision < compactRevision && revision <= reachedRevision && !isLinked) return snapshot;
+    reachedRevision = Math.max(
+      reachedRevision,
+      planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity).reached,
+    );
   }
   return undefined;
 }

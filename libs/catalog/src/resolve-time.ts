@@ -7,8 +7,8 @@
 import {
   CLOCK_MARGIN_MS,
   ignoreObjectError,
-  lastRevisionOf,
-  observedAtMs,
+  getLastRevision,
+  getObservationTimeMs,
   readHistory,
   type SnapshotSummary,
   type StoredHistory,
@@ -40,72 +40,83 @@ export async function resolveTime(
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = namedSnapshot;
-  const all = await listWithNamedSnapshot(namedSnapshot);
+  const allSnapshots = await listWithNamedSnapshot(namedSnapshot);
   // If the clocks of its host and the store disagreed, a snapshot is certainly earlier only if it is so by both.
   const isCertainBase = (each: SnapshotSummary): boolean =>
     each.source === 'cluster' &&
     each.insteadOf === undefined &&
     isTakenBy(each, time) &&
     Date.parse(each.time) <= +time;
-  const first = Math.max(
+  const firstIndex = Math.max(
     0,
     Math.min(
-      all.findLastIndex(isCertainBase),
-      isLatest ? Infinity : all.findIndex(({ id }) => id === summary.id),
+      allSnapshots.findLastIndex(isCertainBase),
+      isLatest ? Infinity : allSnapshots.findIndex(({ id }) => id === summary.id),
     ),
   );
   // A later snapshot may still hold the revision, and only the older change log knows its time.
-  let history = all.some(isCertainBase)
-    ? await readRecentHistory(cluster, all.slice(first), () => Promise.resolve(all), signal)
-    : await readHistory(cluster, all, signal, 0);
-  let damaged = await findKnownDamage(cluster, history.timelines, signal);
-  if (damaged.size > 0 && first > 0) {
-    history = await readHistory(cluster, all, signal);
-    damaged = await findKnownDamage(cluster, history.timelines, signal);
+  let history = allSnapshots.some(isCertainBase)
+    ? await readRecentHistory(
+        cluster,
+        allSnapshots.slice(firstIndex),
+        () => Promise.resolve(allSnapshots),
+        signal,
+      )
+    : await readHistory(cluster, allSnapshots, signal, 0);
+  let damagedIds = await findKnownDamage(cluster, history.timelines, signal);
+  if (damagedIds.size > 0 && firstIndex > 0) {
+    history = await readHistory(cluster, allSnapshots, signal);
+    damagedIds = await findKnownDamage(cluster, history.timelines, signal);
   }
-  const last = findLastKnownState(namedSnapshot, history, time, damaged);
-  if (isLatest && last !== undefined)
-    await requireUnambiguousName({ cluster, summary: last.timeline.snapshots.at(-1)! });
-  if (last?.base !== undefined && last.state.isContinued)
-    return toRestorePoint(last.base, last.state, describeUncertainty(history, last, time));
+  const lastState = findLastKnownState(namedSnapshot, history, time, damagedIds);
+  if (isLatest && lastState !== undefined)
+    await requireUnambiguousName({ cluster, summary: lastState.timeline.snapshots.at(-1)! });
+  if (lastState?.base !== undefined && lastState.state.isContinued)
+    return toRestorePoint(lastState.base, lastState.state, describeUncertainty(history, lastState, time));
 
   const holders = isLatest
-    ? all.filter(
+    ? allSnapshots.filter(
         (each) => !isTakenBy(each, time) && (each.source === 'cluster' || each.insteadOf === undefined),
       )
     : Date.parse(summary.time) >= +time
       ? [summary]
       : [];
   const holder = holders.find(({ source }, index) => source === 'cluster' || index === 0);
-  if (isLatest && last === undefined && holder !== undefined)
+  if (isLatest && lastState === undefined && holder !== undefined)
     await requireUnambiguousName({ cluster, summary: holder });
   const isUsable = holder !== undefined && (holder.insteadOf === undefined || !isLatest);
-  const ending = last?.base && describeEnding(history, last, time);
-  const renewing = isUsable
+  const endingDescription = lastState?.base && describeEnding(history, lastState, time);
+  const renewalLookup = isUsable
     ? findRevisionByLeaseRenewals(cluster, holder, time, signal)
     : Promise.resolve(undefined);
-  const renewal = await (ending === undefined ? renewing : ignoreObjectError(renewing, signal));
-  const byLease = renewal instanceof Date ? undefined : renewal;
-  if (byLease !== undefined && +time - +byLease.written <= CLOCK_MARGIN_MS)
-    return { snapshot: holder!.id, revision: byLease.revision, at: byLease, warnings: [] };
-  if (ending !== undefined) return toRestorePoint(last!.base!, last!.state, ending);
-  if (byLease !== undefined && +byLease.written >= +(last?.base === undefined ? 0 : last.state.written)) {
-    const warning = `the last write with a known time before ${time.toISOString()} was at ${byLease.written.toISOString()}. Later writes up to the requested time are left out`;
-    return { snapshot: holder!.id, revision: byLease.revision, at: byLease, warnings: [warning] };
+  const renewal = await (endingDescription === undefined
+    ? renewalLookup
+    : ignoreObjectError(renewalLookup, signal));
+  const leaseEstimate = renewal instanceof Date ? undefined : renewal;
+  if (leaseEstimate !== undefined && +time - +leaseEstimate.written <= CLOCK_MARGIN_MS)
+    return { snapshot: holder!.id, revision: leaseEstimate.revision, at: leaseEstimate, warnings: [] };
+  if (endingDescription !== undefined)
+    return toRestorePoint(lastState!.base!, lastState!.state, endingDescription);
+  if (
+    leaseEstimate !== undefined &&
+    +leaseEstimate.written >= +(lastState?.base === undefined ? 0 : lastState.state.written)
+  ) {
+    const warning = `the last write with a known time before ${time.toISOString()} was at ${leaseEstimate.written.toISOString()}. Later writes up to the requested time are left out`;
+    return { snapshot: holder!.id, revision: leaseEstimate.revision, at: leaseEstimate, warnings: [warning] };
   }
   throw await refuseTime({
     named: namedSnapshot,
     time,
     history,
-    damaged,
-    last,
+    damaged: damagedIds,
+    last: lastState,
     holder,
     oldestRenewal: renewal instanceof Date ? renewal : undefined,
   });
 }
 
 function isTakenBy(snapshot: SnapshotSummary, time: Date): boolean {
-  return observedAtMs(snapshot) <= time.getTime();
+  return getObservationTimeMs(snapshot) <= time.getTime();
 }
 
 /** Finds the timeline on which the cluster was last seen before a time, and its state then. */
@@ -141,10 +152,10 @@ function describeUncertainty(
 ): string | undefined {
   if (uncertainUpTo !== undefined) {
     // A paused follower receives some of the last writes of a timeline long after its end, and misses the others.
-    const next = timelines.slice(timelines.indexOf(timeline) + 1).find((each) => !isImport(each));
-    const isAtEnd = next !== undefined && observedAtMs(findNewestPiece(timeline)) < +time;
+    const nextTimeline = timelines.slice(timelines.indexOf(timeline) + 1).find((each) => !isImport(each));
+    const isAtEnd = nextTimeline !== undefined && getObservationTimeMs(findNewestPiece(timeline)) < +time;
     const possibleStates = isAtEnd
-      ? `at revision ${revision} or a later one then, or already on timeline ${next.number}`
+      ? `at revision ${revision} or a later one then, or already on timeline ${nextTimeline.number}`
       : `between revisions ${revision} and ${uncertainUpTo} then`;
     return (
       `the write times around ${time.toISOString()} are uncertain: the cluster was ${possibleStates}. ` +
@@ -161,28 +172,28 @@ function describeEnding(
   { timeline, state }: LastKnownState,
   time: Date,
 ): string | undefined {
-  const newest = findNewestPiece(timeline);
-  if (isImport(timeline) || lastRevisionOf(newest) > state.revision) return undefined;
+  const newestPiece = findNewestPiece(timeline);
+  if (isImport(timeline) || getLastRevision(newestPiece) > state.revision) return undefined;
   const lastSeen = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
-  const next = timelines
+  const nextPiece = timelines
     .filter((each) => each !== timeline && !isImport(each))
     .flatMap((each) =>
-      listPieces(each).map((piece) => ({ atMs: observedAtMs(piece), first: each.snapshots[0]! })),
+      listPieces(each).map((piece) => ({ atMs: getObservationTimeMs(piece), first: each.snapshots[0]! })),
     )
     .filter(({ atMs }) => atMs > state.seenAtMs)
     .sort((a, b) => a.atMs - b.atMs)[0];
-  if (next === undefined) {
+  if (nextPiece === undefined) {
     const isFollowerDue = +time <= +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
     return isFollowerDue
       ? `${lastSeen}. If it was written to since, the follower has not stored that yet`
       : undefined;
   }
-  const isEndingKnown = timeline.segments.length > 0 || next.first.insteadOf !== undefined;
-  if (!isEndingKnown || +time >= next.atMs) return undefined;
+  const isEndingKnown = timeline.segments.length > 0 || nextPiece.first.insteadOf !== undefined;
+  if (!isEndingKnown || +time >= nextPiece.atMs) return undefined;
   const isOtherCluster =
-    next.first.insteadOf !== undefined && !isSameEtcd(timeline.snapshots.at(-1)!, next.first);
+    nextPiece.first.insteadOf !== undefined && !isSameEtcd(timeline.snapshots.at(-1)!, nextPiece.first);
   const change = isOtherCluster ? 'another cluster had its name' : 'had another history';
-  return `${lastSeen}, and ${change} by ${new Date(next.atMs).toISOString()}. Writes in between are not stored`;
+  return `${lastSeen}, and ${change} by ${new Date(nextPiece.atMs).toISOString()}. Writes in between are not stored`;
 }
 
 function toRestorePoint(

@@ -59,17 +59,18 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
   const eligibleSnapshots = snapshots.filter(
     ({ summary, late }) => late !== 'after' && !isBackdatedId(summary.id),
   );
-  const latest = await findLatestIntact(cluster, listing);
-  const intact = sortByCreation(
+  const latestSnapshot = await findLatestIntact(cluster, listing);
+  const intactSnapshots = sortByCreation(
     eligibleSnapshots.filter(({ isIncomplete }) => !isIncomplete).map(({ summary }) => summary),
-    latest?.id,
+    latestSnapshot?.id,
   );
-  const incomplete = eligibleSnapshots
+  const incompleteSnapshots = eligibleSnapshots
     .filter(({ isIncomplete }) => isIncomplete)
     .map(({ summary }) => summary);
   return {
-    counting: incomplete.length === 0 ? intact : eligibleSnapshots.map(({ summary }) => summary),
-    intact,
+    counting:
+      incompleteSnapshots.length === 0 ? intactSnapshots : eligibleSnapshots.map(({ summary }) => summary),
+    intact: intactSnapshots,
     revoked: snapshots.filter(({ late }) => late === 'after').map(({ summary }) => summary.id),
     unreadable,
   };
@@ -83,23 +84,23 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
 export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): Promise<RestorePointCatalog> {
   const cluster = { ...opened, store: withReadMemo(opened.store) };
   const catalog = await readSnapshotCatalog(cluster);
-  const latest = catalog.intact.at(-1);
+  const latestSnapshot = catalog.intact.at(-1);
   const history = await readHistory(cluster, catalog.intact, signal);
   const { timelines } = history;
-  const current = findCurrentTimeline(timelines);
-  const damaged = await findKnownDamage(cluster, timelines, signal);
+  const currentTimeline = findCurrentTimeline(timelines);
+  const damagedIds = await findKnownDamage(cluster, timelines, signal);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
   const reports = hasChangeLog
     ? await readChangeLogReports(cluster, (await listClusterObjects(cluster, signal)).markers.report)
     : [];
   const ranges = timelines
-    .flatMap((timeline) => listIntactRanges(timeline, damaged))
+    .flatMap((timeline) => listIntactRanges(timeline, damagedIds))
     .map((range): RestorePoints => {
       // A report may be about segments that a rollback has undone since, or that are damaged now.
       const isStillCovered = (revision: number): boolean =>
         range.timeline.segments.some(({ hashes }) => hashes?.some((each) => each.revision === revision)) &&
         revision <= range.to;
-      const verified = [
+      const verifiedRevisions = [
         ...range.snapshots
           .filter(({ proof }) => proof === 'proven')
           .map(({ revision }) => Math.max(1, revision)),
@@ -110,31 +111,31 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
       ];
       return {
         ...range,
-        isCurrentTimeline: range.timeline === current,
+        isCurrentTimeline: range.timeline === currentTimeline,
         verifiedUpTo:
-          verified.length === 0
+          verifiedRevisions.length === 0
             ? undefined
             : Math.min(
                 range.to,
-                verified.reduce((a, b) => Math.max(a, b)),
+                verifiedRevisions.reduce((a, b) => Math.max(a, b)),
               ),
       };
     });
-  const ambiguity = latest && (await findNameAmbiguity({ cluster, summary: latest }));
+  const ambiguity = latestSnapshot && (await findNameAmbiguity({ cluster, summary: latestSnapshot }));
   const mismatches = reports.flatMap(({ status, reason }) => (status === 'mismatch' ? (reason ?? []) : []));
   return {
     ...catalog,
     ranges,
     history,
-    damaged,
+    damaged: damagedIds,
     warnings: [
       ...(ambiguity === undefined ? [] : [ambiguity]),
       ...new Set(mismatches),
       ...timelines
-        .flatMap((each) => listChangeLogDamage(history, each, each === current, damaged))
+        .flatMap((each) => listChangeLogDamage(history, each, each === currentTimeline, damagedIds))
         .map(({ message }) => message),
       ...catalog.intact
-        .filter(({ id }) => damaged.has(id))
+        .filter(({ id }) => damagedIds.has(id))
         .map(({ id }) => `snapshot ${id} is left out, because an object that it needs is missing or corrupt`),
     ],
   };

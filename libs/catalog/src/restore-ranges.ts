@@ -1,5 +1,10 @@
-import { createReplayPlanner, lastWriteTime, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
-import { type RevisionRange, revisionRange } from '@etcd-kloset/restore';
+import {
+  createReplayPlanner,
+  getLastWriteTime,
+  type SnapshotSummary,
+  type Timeline,
+} from '@etcd-kloset/kloset';
+import { type RevisionRange, getRevisionRange } from '@etcd-kloset/restore';
 
 /** Consecutive revisions of one timeline, each of which can be restored. */
 export interface RestoreRange extends RevisionRange {
@@ -23,24 +28,27 @@ export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string
   const snapshots = timeline.snapshots.filter(({ id }) => !damaged.has(id));
   const planReplay = createReplayPlanner(timeline.segments, damaged);
   for (const [index, snapshot] of snapshots.entries()) {
-    const snapshotRange = revisionRange(snapshot);
-    const { segments, reached } = planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity);
+    const snapshotRange = getRevisionRange(snapshot);
+    const { segments, reached: reachedRevision } = planReplay(
+      snapshot,
+      snapshots[index + 1]?.revision ?? Infinity,
+    );
     let range: RestoreRange = {
       from: snapshotRange.from,
-      to: reached,
-      changeLogUntil: segments.length === 0 ? undefined : lastWriteTime(segments.at(-1)!),
+      to: reachedRevision,
+      changeLogUntil: segments.length === 0 ? undefined : getLastWriteTime(segments.at(-1)!),
       timeline,
       snapshots: [snapshot],
       previous: ranges.at(-1)?.snapshots.at(-1),
     };
     // A restore can undo a compaction, so a snapshot may reach further back than the earlier ones.
     while (range.from <= (ranges.at(-1)?.to ?? -Infinity) + 1) {
-      const last = ranges.pop()!;
+      const lastRange = ranges.pop()!;
       range = {
-        ...(range.to >= last.to ? range : last),
-        from: Math.min(last.from, range.from),
-        snapshots: [...last.snapshots, ...range.snapshots],
-        previous: last.previous,
+        ...(range.to >= lastRange.to ? range : lastRange),
+        from: Math.min(lastRange.from, range.from),
+        snapshots: [...lastRange.snapshots, ...range.snapshots],
+        previous: lastRange.previous,
       };
     }
     ranges.push(range);
@@ -49,7 +57,7 @@ export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string
 }
 
 /** The time of the last revision of a range, in RFC 3339. */
-export function rangeEndTime({ snapshots, changeLogUntil }: RestoreRange): string {
+export function getRangeEndTime({ snapshots, changeLogUntil }: RestoreRange): string {
   return changeLogUntil?.toISOString() ?? snapshots.at(-1)!.time;
 }
 
@@ -66,7 +74,7 @@ export function chooseBaseSnapshot(
   const containsRevision = ({ from, to }: RevisionRange): boolean => from <= revision && revision <= to;
   const snapshots = ranges.find(containsRevision)?.snapshots ?? [];
   return (
-    snapshots.find((each) => containsRevision(revisionRange(each))) ??
+    snapshots.find((each) => containsRevision(getRevisionRange(each))) ??
     snapshots.findLast((each) => each.revision < revision)
   );
 }

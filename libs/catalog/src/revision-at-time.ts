@@ -7,7 +7,7 @@
 import {
   decodeWriteTimes,
   isObservation,
-  observedAtMs,
+  getObservationTimeMs,
   type SegmentOutline,
   type Timeline,
   type WriteTime,
@@ -46,7 +46,7 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
 export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | undefined {
   const timeMs = time.getTime();
   const segments = timeline.segments.filter(isObservation);
-  const certainRevision = lastCertainRevisionAt(timeline, segments, timeMs);
+  const certainRevision = findLastCertainRevisionAt(timeline, segments, timeMs);
   if (certainRevision === undefined) return undefined;
   const [revision, writtenMs] = certainRevision;
   const nextSegment = findSegment(segments, revision + 1);
@@ -64,9 +64,9 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
       ({ connectedAt = 0, seenAt = Infinity }) => connectedAt <= timeMs && timeMs <= seenAt,
     ) && timeline.undone?.some(({ after, to }) => after <= revision && revision < to) !== true;
   const seenAtMs = [...timeline.snapshots, ...segments]
-    .map(observedAtMs)
+    .map(getObservationTimeMs)
     .reduce((most, each) => (each <= timeMs ? Math.max(most, each) : most), 0);
-  const possibleRevision = lastPossibleRevisionAt(segments, revision, timeMs);
+  const possibleRevision = findLastPossibleRevisionAt(segments, revision, timeMs);
   const nextMs =
     nextSegment &&
     (decodeWriteTimes(nextSegment.writeTimes).find(([later]) => later > revision)?.[1] ??
@@ -82,7 +82,7 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
 }
 
 /** The highest revision that may have been written by a time, starting from one that certainly was. */
-function lastPossibleRevisionAt(
+function findLastPossibleRevisionAt(
   segments: readonly SegmentOutline[],
   certainRevision: number,
   timeMs: number,
@@ -108,35 +108,37 @@ function lastPossibleRevisionAt(
 }
 
 /** The highest revision that had certainly been written by a time. */
-function lastCertainRevisionAt(
+function findLastCertainRevisionAt(
   { snapshots }: Timeline,
   segments: readonly SegmentOutline[],
   timeMs: number,
 ): WriteTime | undefined {
-  let best: WriteTime | undefined;
+  let bestMatch: WriteTime | undefined;
   const keepIfBetter = (candidate: WriteTime): void => {
-    const [revision, atMs] = best ?? [0, 0];
+    const [revision, atMs] = bestMatch ?? [0, 0];
     if (
       candidate[1] <= timeMs &&
       (candidate[0] > revision || (candidate[0] === revision && candidate[1] < atMs))
     )
-      best = candidate;
+      bestMatch = candidate;
   };
   for (const { to, receivedMs } of segments) keepIfBetter([to, receivedMs]);
   for (const { to, writeTimes } of segments)
-    if (to > (best?.[0] ?? 0)) decodeWriteTimes(writeTimes, timeMs).forEach(keepIfBetter);
+    if (to > (bestMatch?.[0] ?? 0)) decodeWriteTimes(writeTimes, timeMs).forEach(keepIfBetter);
   for (const { revision, time, clockOffsetMs = 0 } of snapshots) {
     const takenMs = Date.parse(time) + Math.max(0, clockOffsetMs);
     if (takenMs > timeMs) continue;
     // A snapshot can include writes that were made just after its time was read. The follower's time for them is more exact.
-    const recorded = decodeWriteTimes(findSegment(segments, revision)?.writeTimes ?? '').find(
+    const recordedWrite = decodeWriteTimes(findSegment(segments, revision)?.writeTimes ?? '').find(
       ([each]) => each === revision,
     );
     const isJustAfter =
-      recorded !== undefined && recorded[1] > takenMs && recorded[1] - takenMs <= COARSEST_STEP_MS;
-    keepIfBetter([Math.max(1, revision), isJustAfter ? recorded[1] : takenMs]);
+      recordedWrite !== undefined &&
+      recordedWrite[1] > takenMs &&
+      recordedWrite[1] - takenMs <= COARSEST_STEP_MS;
+    keepIfBetter([Math.max(1, revision), isJustAfter ? recordedWrite[1] : takenMs]);
   }
-  return best;
+  return bestMatch;
 }
 
 /** A segment that holds a revision; one with write times if there is a choice. */

@@ -85,39 +85,46 @@ export async function readStoredEvidence(
   }: { readonly now: Date; readonly ignoreNamespaces?: readonly string[] | undefined },
 ): Promise<StoredEvidence> {
   const cluster = { ...opened, store: withReadMemo(opened.store) };
-  const { counting, intact, revoked, unreadable } = await readSnapshotCatalog(cluster);
+  const {
+    counting: eligibleSnapshots,
+    intact: intactSnapshots,
+    revoked,
+    unreadable,
+  } = await readSnapshotCatalog(cluster);
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listClusterObjects(cluster);
-  const complete = await findNewestRestorable(cluster, listing, counting);
+  const newestRestorable = await findNewestRestorable(cluster, listing, eligibleSnapshots);
   // The follower's snapshots must not hide that the scheduled backups have stopped.
-  const scheduled =
-    complete.restorable && isExtraBase(complete.restorable)
+  const newestScheduled =
+    newestRestorable.restorable && isExtraBase(newestRestorable.restorable)
       ? await findNewestRestorable(
           cluster,
           listing,
-          counting.filter((each) => !isExtraBase(each)),
+          eligibleSnapshots.filter((each) => !isExtraBase(each)),
         )
-      : complete;
+      : newestRestorable;
   const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
-  const newest = intact.at(-1);
+  const newestSnapshot = intactSnapshots.at(-1);
   return {
-    ...complete,
-    restorable: scheduled.restorable ?? complete.restorable,
-    newest,
+    ...newestRestorable,
+    restorable: newestScheduled.restorable ?? newestRestorable.restorable,
+    newest: newestSnapshot,
     endedKeys: revoked,
     unreadable,
     lastDrill: drill !== undefined && isDrillReport(drill) ? drill : undefined,
     lastCheck: check && { time: check.time, sound: check['sound'] === true },
-    ...(await readChangeLogEvidence(cluster, hasChangeLog ? newest : undefined, complete.newestVerified, [
-      check,
-      drill,
-    ])),
+    ...(await readChangeLogEvidence(
+      cluster,
+      hasChangeLog ? newestSnapshot : undefined,
+      newestRestorable.newestVerified,
+      [check, drill],
+    )),
     bytes: listing.bytes,
-    dataLoss: newest && (await findDataLoss(cluster, newest)),
-    expiringLock: newest && (await findExpiringLock(cluster, listing, newest.id, now)),
+    dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
+    expiringLock: newestSnapshot && (await findExpiringLock(cluster, listing, newestSnapshot.id, now)),
     operations: {
       retentionStop: await findRetentionStop(cluster),
-      hostFilesProblem: findHostFilesProblem(newest, intact.findLast(hasHostFiles)),
+      hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       ...(hasChangeLog && {
         massDeletions: (
           await readMassDeletions(
@@ -134,8 +141,8 @@ export async function readStoredEvidence(
 
 /** The anomaly that would stop `forget`. Until retention has run, frequent backups are none, because no interval is known. */
 async function findRetentionStop(cluster: Cluster): Promise<Failure | undefined> {
-  const { stopped, history } = await planForget(cluster, { rules: { last: -1 } });
-  return history.accepted !== undefined || stopped?.code === 'retention.collapse' ? stopped : undefined;
+  const { stopped: anomaly, history } = await planForget(cluster, { rules: { last: -1 } });
+  return history.accepted !== undefined || anomaly?.code === 'retention.collapse' ? anomaly : undefined;
 }
 
 /** What a cache of the snapshot listing cannot know about a cluster. */
@@ -154,14 +161,16 @@ export interface CatalogFindings {
 export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
   const now = new Date();
   const listing = await listClusterObjects(cluster);
-  const latest = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestIntact(cluster, listing);
   const commonFacts = {
-    latest: latest?.id,
+    latest: latestSnapshot?.id,
     forgotten: [...(await readForgottenIds(cluster, listing))],
-    expiringLock: latest && (await findExpiringLock(cluster, listing, latest.id, now)),
+    expiringLock: latestSnapshot && (await findExpiringLock(cluster, listing, latestSnapshot.id, now)),
   };
   const summary =
-    latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
+    latestSnapshot && hasChangeLog
+      ? await ignoreObjectError(readSummary(cluster, latestSnapshot.id))
+      : undefined;
   if (summary === undefined) return commonFacts;
   const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
   const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
@@ -238,15 +247,18 @@ async function findNewestRestorable(
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
 ): Promise<Pick<StoredEvidence, 'newestVerified' | 'restorable' | 'incomplete'>> {
-  const incomplete: IncompleteSnapshot[] = [];
-  let restorable: SnapshotSummary | undefined;
+  const incompleteSnapshots: IncompleteSnapshot[] = [];
+  let restorableSnapshot: SnapshotSummary | undefined;
   for (const summary of oldestFirst.toReversed()) {
     const isVerified = summary.proof === 'proven';
-    if (restorable === undefined ? !countsTowardsRpo(toSnapshotEvidence(summary)) : !isVerified) continue;
-    const missing = await listMissingObjects(cluster, listing, summary.id);
-    if (missing.length === 0) restorable ??= summary;
-    else if (restorable === undefined) incomplete.push({ id: summary.id, missing });
-    if (missing.length === 0 && isVerified) return { newestVerified: summary, restorable, incomplete };
+    if (restorableSnapshot === undefined ? !countsTowardsRpo(toSnapshotEvidence(summary)) : !isVerified)
+      continue;
+    const missingObjects = await listMissingObjects(cluster, listing, summary.id);
+    if (missingObjects.length === 0) restorableSnapshot ??= summary;
+    else if (restorableSnapshot === undefined)
+      incompleteSnapshots.push({ id: summary.id, missing: missingObjects });
+    if (missingObjects.length === 0 && isVerified)
+      return { newestVerified: summary, restorable: restorableSnapshot, incomplete: incompleteSnapshots };
   }
-  return { newestVerified: undefined, restorable, incomplete };
+  return { newestVerified: undefined, restorable: restorableSnapshot, incomplete: incompleteSnapshots };
 }

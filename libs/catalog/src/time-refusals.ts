@@ -3,7 +3,7 @@ import {
   isObservation,
   listSegmentObjects,
   ignoreObjectError,
-  observedAtMs,
+  getObservationTimeMs,
   type SnapshotSummary,
   type StoredHistory,
 } from '@etcd-kloset/kloset';
@@ -27,49 +27,49 @@ interface UnresolvedTime {
 }
 
 export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOperationError> {
-  const { named, time, history, holder, oldestRenewal } = unresolved;
-  const { cluster, summary, isLatest } = named;
-  const requested = time.toISOString();
-  const context = { snapshot: (holder ?? summary).id, time: requested };
-  const nearest = describeNearestRestorePoint(unresolved);
-  const refusal = (
+  const { named: namedSnapshot, time, history, holder, oldestRenewal } = unresolved;
+  const { cluster, summary, isLatest } = namedSnapshot;
+  const requestedTime = time.toISOString();
+  const context = { snapshot: (holder ?? summary).id, time: requestedTime };
+  const nearestPoint = describeNearestRestorePoint(unresolved);
+  const refusalError = (
     code: SnapshotOperationError['code'],
     message: string,
     advice: string,
     more = {},
   ): SnapshotOperationError =>
     new SnapshotOperationError(code, message, {
-      advice: `${nearest} ${advice}`.trim(),
+      advice: `${nearestPoint} ${advice}`.trim(),
       context: { ...context, ...more },
     });
 
   const damage = findDamageAtTime(unresolved);
   if (damage !== undefined)
-    return refusal(
+    return refusalError(
       'moment.ahead',
-      `${requested} cannot be restored: ${damage}`,
+      `${requestedTime} cannot be restored: ${damage}`,
       '`etcd-kloset check` shows how to repair the change log.',
     );
-  const misdated = history.timelines
+  const misdatedSnapshot = history.timelines
     .flatMap(({ snapshots }) => snapshots)
-    .findLast((each) => observedAtMs(each) <= +time && +time < Date.parse(each.time));
-  if (misdated !== undefined)
-    return refusal(
+    .findLast((each) => getObservationTimeMs(each) <= +time && +time < Date.parse(each.time));
+  if (misdatedSnapshot !== undefined)
+    return refusalError(
       'moment.no-times',
-      `${requested} cannot be restored, because the clocks disagreed: snapshot ${misdated.id} was taken at ${new Date(observedAtMs(misdated)).toISOString()} by the store's clock, but at ${misdated.time} by its host's clock`,
-      `If the store's clock was right, name snapshot ${misdated.id} without a time.`,
+      `${requestedTime} cannot be restored, because the clocks disagreed: snapshot ${misdatedSnapshot.id} was taken at ${new Date(getObservationTimeMs(misdatedSnapshot)).toISOString()} by the store's clock, but at ${misdatedSnapshot.time} by its host's clock`,
+      `If the store's clock was right, name snapshot ${misdatedSnapshot.id} without a time.`,
     );
   if (oldestRenewal !== undefined) {
-    const from = oldestRenewal.toISOString();
+    const oldestRenewalTime = oldestRenewal.toISOString();
     const advice =
-      nearest === ''
-        ? `Run \`etcd-kloset restore-points --at ${requested}\` to see what exists for ${summary.cluster}.`
+      nearestPoint === ''
+        ? `Run \`etcd-kloset restore-points --at ${requestedTime}\` to see what exists for ${summary.cluster}.`
         : '';
-    return refusal(
+    return refusalError(
       'moment.compacted',
-      `snapshot ${holder!.id} holds nothing that old: etcd had compacted everything before ${from}`,
+      `snapshot ${holder!.id} holds nothing that old: etcd had compacted everything before ${oldestRenewalTime}`,
       advice,
-      { from },
+      { from: oldestRenewalTime },
     );
   }
   if (holder !== undefined) {
@@ -80,7 +80,7 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOp
       ? 'The follower was not running then, or that part of the change log has expired.'
       : 'The store has no change log: continuous backup was off, or its change log has expired. Other times come only from the Lease objects of Kubernetes.';
     const message = `the change log does not cover that time, and snapshot ${holder.id} holds no write times`;
-    return refusal(
+    return refusalError(
       'moment.no-times',
       message,
       `${cause} Use --revision N: \`etcd-kloset get KEY --all-versions\` lists the revisions of a key.`,
@@ -89,31 +89,31 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOp
   const advice =
     'If the cluster still runs, `etcd-kloset backup` stores every revision that etcd has not compacted yet.';
   if (!isLatest)
-    return refusal(
+    return refusalError(
       'moment.ahead',
       `snapshot ${summary.id} was taken before that time, at ${summary.time}, and the change log does not cover the time`,
       advice,
     );
   const hasLaterChanges = history.segments.some((each) => isObservation(each) && each.receivedMs > +time);
   return hasLaterChanges
-    ? refusal(
+    ? refusalError(
         'moment.ahead',
-        `${requested} cannot be restored: later changes are stored, but no snapshot leads to them`,
+        `${requestedTime} cannot be restored: later changes are stored, but no snapshot leads to them`,
         advice,
       )
-    : refusal('moment.none', `no snapshot or change was stored since ${requested}`, advice);
+    : refusalError('moment.none', `no snapshot or change was stored since ${requestedTime}`, advice);
 }
 
 function findDamageAtTime({ history, last, damaged }: UnresolvedTime): string | undefined {
   if (last === undefined) return undefined;
   const { timeline, state } = last;
-  const reached = findLastRestorableRevision(last, damaged)?.revision ?? 0;
+  const reachedRevision = findLastRestorableRevision(last, damaged)?.revision ?? 0;
   return listChangeLogDamage(
     history,
     timeline,
     timeline === findCurrentTimeline(history.timelines),
     damaged,
-  ).find(({ after }) => reached <= after && after <= state.revision)?.message;
+  ).find(({ after }) => reachedRevision <= after && after <= state.revision)?.message;
 }
 
 function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged: ReadonlySet<string>) {
@@ -125,14 +125,15 @@ function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged
 
 /** Names the last state that is known to be from before the time. */
 function describeNearestRestorePoint({ last, damaged }: UnresolvedTime): string {
-  const nearest = last && findLastRestorableRevision(last, damaged);
-  if (nearest === undefined) return '';
-  const { base, revision } = nearest;
+  const nearestPoint = last && findLastRestorableRevision(last, damaged);
+  if (nearestPoint === undefined) return '';
+  const { base, revision } = nearestPoint;
   if (revision === Math.max(1, base.revision))
     return `The last snapshot before that time is ${base.id} of ${base.time}: name it instead, without a time.`;
-  const written = revision === last!.state.revision ? `, written ${last!.state.written.toISOString()}` : '';
+  const writeTimeSuffix =
+    revision === last!.state.revision ? `, written ${last!.state.written.toISOString()}` : '';
   return (
-    `The change log ends with revision ${revision}${written}. Later writes up to the requested time may be missing. ` +
+    `The change log ends with revision ${revision}${writeTimeSuffix}. Later writes up to the requested time may be missing. ` +
     `Snapshot ${base.id} with ${revision > base.revision ? '--time now' : `--revision ${revision}`} restores that state.`
   );
 }

@@ -8,7 +8,7 @@ import {
 import { shellCommand } from '@etcd-kloset/snapshot-io';
 import { isImport } from './current-timeline.ts';
 import { type RestorePointCatalog, type RestorePoints } from './restore-point-catalog.ts';
-import { rangeEndTime } from './restore-ranges.ts';
+import { getRangeEndTime } from './restore-ranges.ts';
 import { createWriteTimeLookup } from './write-time.ts';
 
 /** All times are RFC 3339. */
@@ -49,8 +49,8 @@ export function summarizeTimeline(
   const segments = timelines.flatMap((timeline) => timeline.segments);
   const bucketMinutes =
     BUCKET_MINUTES.find((minutes) => minutes * 60_000 * MAX_BUCKETS >= +now - +since) ?? 10_080;
-  const recent = collectActivity(segments).filter(({ minute }) => (minute + 1) * 60_000 > +since);
-  const buckets = [...Map.groupBy(recent, ({ minute }) => minute - (minute % bucketMinutes))].sort(
+  const recentActivity = collectActivity(segments).filter(({ minute }) => (minute + 1) * 60_000 > +since);
+  const buckets = [...Map.groupBy(recentActivity, ({ minute }) => minute - (minute % bucketMinutes))].sort(
     ([a], [b]) => a - b,
   );
   const isInPeriod = ({ ends }: Pick<Period, 'ends'>): boolean => Date.parse(ends) >= +since;
@@ -65,7 +65,7 @@ export function summarizeTimeline(
         0,
       ),
     })),
-    ranges: ranges.filter((range) => isInPeriod({ ends: rangeEndTime(range) })).map(describeRange),
+    ranges: ranges.filter((range) => isInPeriod({ ends: getRangeEndTime(range) })).map(describeRange),
     gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isInPeriod),
     rollbacks: timelines
       .filter((timeline) => !isImport(timeline))
@@ -82,13 +82,13 @@ function describeRange(range: RestorePoints): TimelineSummary['ranges'][number] 
   const verifiedWrite =
     verifiedUpTo === undefined ? undefined : createWriteTimeLookup(timeline)(verifiedUpTo);
   // A snapshot of an idle cluster is later than the last write.
-  const ends = [rangeEndTime(range), snapshots.at(-1)!.time].sort().at(-1)!;
+  const endTime = [getRangeEndTime(range), snapshots.at(-1)!.time].sort().at(-1)!;
   return {
     timeline: timeline.number,
     from,
     to,
     begins: snapshots[0]!.time,
-    ends,
+    ends: endTime,
     verifiedUntil: verifiedSnapshot?.time ?? verifiedWrite?.time.toISOString(),
   };
 }
@@ -97,7 +97,7 @@ function describeRange(range: RestorePoints): TimelineSummary['ranges'][number] 
 function findGapBefore(range: RestorePoints, previous: RestorePoints | undefined): Period[] {
   if (previous?.timeline !== range.timeline) return [];
   const hadChangeLog = range.timeline.segments.some(({ after }) => after < previous.to);
-  return hadChangeLog ? [{ begins: rangeEndTime(previous), ends: range.snapshots[0]!.time }] : [];
+  return hadChangeLog ? [{ begins: getRangeEndTime(previous), ends: range.snapshots[0]!.time }] : [];
 }
 
 /** A mass deletion as events and the API report it. */

@@ -12,7 +12,7 @@ export function createWriteTimeLookup({
   segments,
   snapshots,
 }: Pick<Timeline, 'segments' | 'snapshots'>): (revision: number) => WriteTimeBound | undefined {
-  const decoded = new Map<string, ReturnType<typeof decodeWriteTimes>>();
+  const writeTimesCache = new Map<string, ReturnType<typeof decodeWriteTimes>>();
   let segment: Timeline['segments'][number] | undefined;
   return (revision) => {
     const containsRevision = ({ after, to }: NonNullable<typeof segment>): boolean =>
@@ -23,8 +23,9 @@ export function createWriteTimeLookup({
       const snapshot = snapshots.find((each) => Math.max(1, each.revision) >= revision);
       return snapshot && { time: new Date(snapshot.time), isExact: false };
     }
-    if (!decoded.has(segment.id)) decoded.set(segment.id, decodeWriteTimes(segment.writeTimes));
-    const atMs = decoded.get(segment.id)!.find(([each]) => each >= revision)?.[1];
+    if (!writeTimesCache.has(segment.id))
+      writeTimesCache.set(segment.id, decodeWriteTimes(segment.writeTimes));
+    const atMs = writeTimesCache.get(segment.id)!.find(([each]) => each >= revision)?.[1];
     return { time: new Date(atMs ?? segment.receivedMs), isExact: atMs !== undefined };
   };
 }

@@ -65,24 +65,29 @@ export class ChainManager {
     const { clusterId: etcdCluster } = client;
     // If the watch has omitted changes, a resumed watch would omit them again.
     const resume = this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
-    const stored = resume && (await this.#compareResumePoint(client, resume));
-    if (stored instanceof RecentRevisions) {
+    const storeComparison = resume && (await this.#compareResumePoint(client, resume));
+    if (storeComparison instanceof RecentRevisions) {
       if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
-      note?.(`resuming continuous backup after revision ${stored.revision}`);
-      return this.#start(etcdCluster, stored, Promise.resolve(resume!.timeline), resume!.previous);
+      note?.(`resuming continuous backup after revision ${storeComparison.revision}`);
+      return this.#start(etcdCluster, storeComparison, Promise.resolve(resume!.timeline), resume!.previous);
     }
     const revision = Number(await client.linearizableRevision());
     // The row of this revision links the first segment to the snapshot. An empty cluster has none, and a compaction may hide it.
-    const received = await readRecentRevisions(client, revision, signal);
+    const recentRevisions = await readRecentRevisions(client, revision, signal);
     const {
       after = 0,
       reason,
       cause,
-    } = this.break ?? stored ?? { reason: 'The store has no usable base snapshot of this cluster.' };
+    } = this.break ?? storeComparison ?? { reason: 'The store has no usable base snapshot of this cluster.' };
     if (cause === 'rollback' || cause === 'compaction' || cause === 'omission') onGap?.({ after, reason });
     note?.(`${reason} Taking a full snapshot, and storing all changes after revision ${revision}`);
     // The watch starts at once, because etcd may compact new writes before the backup is finished.
-    return this.#start(etcdCluster, received, this.#takeBaseSnapshot({ etcdCluster, revision }), undefined);
+    return this.#start(
+      etcdCluster,
+      recentRevisions,
+      this.#takeBaseSnapshot({ etcdCluster, revision }),
+      undefined,
+    );
   }
 
   /** @returns whether the chain may continue. If not, `break` says why. */
@@ -96,10 +101,10 @@ export class ChainManager {
     { etcdCluster, timelineNumber, received }: Chain,
   ): Promise<HistoryBreak | undefined> {
     const { signal } = this.#options;
-    const { revision: after } = received;
+    const { revision: afterRevision } = received;
     if (client.clusterId !== etcdCluster)
       return {
-        after,
+        after: afterRevision,
         cause: 'rollback',
         reason:
           'The etcd cluster id has changed: the cluster has been restored or replaced, or has lost its data.',
@@ -110,14 +115,19 @@ export class ChainManager {
       end !== undefined &&
       compareCheckpoints(end.checkpoints, received.checkpoints).sharedRevision < end.revision
     ) {
-      const stored = await compareWithCluster(client, end, signal);
-      if (!(stored instanceof RecentRevisions) && stored.cause === 'rollback') return { ...stored, after };
+      const storeComparison = await compareWithCluster(client, end, signal);
+      if (!(storeComparison instanceof RecentRevisions) && storeComparison.cause === 'rollback')
+        return { ...storeComparison, after: afterRevision };
     }
     const chainComparison = await compareWithCluster(client, received, signal);
     if (!(chainComparison instanceof RecentRevisions)) return chainComparison;
     return end === undefined || end.timeline === timelineNumber
       ? undefined
-      : { after, cause: 'new timeline', reason: `The store has continued with timeline ${end.timeline}.` };
+      : {
+          after: afterRevision,
+          cause: 'new timeline',
+          reason: `The store has continued with timeline ${end.timeline}.`,
+        };
   }
 
   async #compareResumePoint(
@@ -133,24 +143,24 @@ export class ChainManager {
 
   /** @returns undefined if the store is unavailable */
   #readHistoryEnd(etcdCluster: string): Promise<HistoryEnd | undefined> {
-    const reading = this.#inStore((cluster) => readLatestHistoryEnd(cluster, etcdCluster)).catch(
+    const readPromise = this.#runInStore((cluster) => readLatestHistoryEnd(cluster, etcdCluster)).catch(
       (error: unknown) => {
         if (!isKlosetError(error) || error.code === 'key.ended') throw error;
         return undefined;
       },
     );
-    return withTimeoutOr(reading, STORE_WAIT_MS, () => undefined);
+    return withTimeoutOr(readPromise, STORE_WAIT_MS, () => undefined);
   }
 
   #readResumePoint(etcdCluster: string): Promise<ResumePoint | undefined> {
-    return this.#inStore(async (cluster) => {
+    return this.#runInStore(async (cluster) => {
       await this.#state.clock.synchronize(cluster.store.storage);
       await requireSaneClock(cluster.store.storage, () => new Date());
       return findResumePoint(cluster, etcdCluster, (sentence) => this.#options.warn?.(sentence));
     });
   }
 
-  #inStore<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
+  #runInStore<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
     const { inStore, limitConcurrency = (task: () => Promise<T>) => task(), signal } = this.#options;
     return limitConcurrency(() =>
       inStore((cluster) => {
@@ -179,12 +189,13 @@ export class ChainManager {
 
   async #takeBaseSnapshot({ etcdCluster, revision }: Position): BaseTimeline {
     try {
-      const { etcd, revision: reached } = await this.#options.backUp(revision);
+      const { etcd, revision: reachedRevision } = await this.#options.backUp(revision);
       // The snapshot of an empty cluster has revision 0.
-      if (etcd.clusterId === etcdCluster && Math.max(1, reached) >= revision) return etcd.timeline ?? 1;
+      if (etcd.clusterId === etcdCluster && Math.max(1, reachedRevision) >= revision)
+        return etcd.timeline ?? 1;
       throw new SnapshotOperationError(
         'backup.behind',
-        `the full snapshot has revision ${reached}, but the cluster was already at revision ${revision}`,
+        `the full snapshot has revision ${reachedRevision}, but the cluster was already at revision ${revision}`,
         { retryable: true },
       );
     } catch (error) {

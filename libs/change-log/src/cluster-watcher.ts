@@ -57,14 +57,14 @@ export class ClusterWatcher {
         if (!(error instanceof EtcdError) || chains.chain === undefined) throw error;
         // Retrying cannot help, because the endpoint itself is unsuitable.
         if (error.context['reason'] === 'grpc-proxy') throw error;
-        const { revision: after } = chains.chain.received;
+        const { revision: afterRevision } = chains.chain.received;
         if (error.code === 'etcd.restored')
-          chains.break ??= { after, cause: 'rollback', reason: error.message };
+          chains.break ??= { after: afterRevision, cause: 'rollback', reason: error.message };
         else if (error.code === 'etcd.compacted')
           chains.break ??= {
-            after,
+            after: afterRevision,
             cause: 'compaction',
-            reason: `etcd has compacted the changes after revision ${after}.`,
+            reason: `etcd has compacted the changes after revision ${afterRevision}.`,
           };
         else if (!this.#connection.signal.aborted) {
           if (!this.#isDisconnected)
@@ -95,12 +95,13 @@ export class ClusterWatcher {
       pending.recordConnection(clock.storeNow(), backlogEnd, askedAt);
     };
     await beginStream();
-    const from = BigInt(received.revision + 1);
-    if (this.#isDisconnected) this.#options.note?.(`continuous backup has resumed at revision ${from}`);
+    const startRevision = BigInt(received.revision + 1);
+    if (this.#isDisconnected)
+      this.#options.note?.(`continuous backup has resumed at revision ${startRevision}`);
     this.#isDisconnected = false;
 
-    const watched = client.watch({
-      from,
+    const watchStream = client.watch({
+      from: startRevision,
       before: received.lastRows?.map(({ value }) => value),
       signal,
       onClusterRevision: (revision, time) => {
@@ -122,7 +123,7 @@ export class ClusterWatcher {
     });
     const leases = new LeaseRequests(client);
     const endedLeases = new EndedLeases(client);
-    for await (const change of convertWatchEventsToRows(watched, from)) {
+    for await (const change of convertWatchEventsToRows(watchStream, startRevision)) {
       const { rows, gap } = change;
       if (gap !== undefined) return this.#endAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;

@@ -26,8 +26,8 @@ export async function collectDistinctVoterHashes(
     if (member.isLearner) continue;
     try {
       if (onlyFromMemory && !keepsCompactionHashes((await client.status(member)).version)) continue;
-      const { hash, compactRevision: compacted } = await client.hashKV(member, BigInt(revision));
-      const compactRevision = Math.max(0, Number(compacted));
+      const { hash, compactRevision: compactedRevision } = await client.hashKV(member, BigInt(revision));
+      const compactRevision = Math.max(0, Number(compactedRevision));
       const key = `${compactRevision} ${hash}`;
       const members = [...(answers.get(key)?.members ?? []), member.name || member.id];
       answers.set(key, { revision, compactRevision, hash, members });
@@ -41,10 +41,10 @@ export async function collectDistinctVoterHashes(
 /** Describes the first revision for which members returned different hashes of the same rows. */
 export function describeDisagreement(hashes: readonly RecordedHash[]): string | undefined {
   for (const answers of Map.groupBy(hashes, (each) => `${each.revision} ${each.compactRevision}`).values()) {
-    const distinct = [...new Map(answers.map((each) => [each.hash, each])).values()];
-    if (distinct.length === 1) continue;
-    const groups = distinct.map(({ members }) => members.join(', ')).join(' versus ');
-    return `the etcd members hold different data at revision ${distinct[0]!.revision} (${groups})`;
+    const distinctAnswers = [...new Map(answers.map((each) => [each.hash, each])).values()];
+    if (distinctAnswers.length === 1) continue;
+    const groups = distinctAnswers.map(({ members }) => members.join(', ')).join(' versus ');
+    return `the etcd members hold different data at revision ${distinctAnswers[0]!.revision} (${groups})`;
   }
   return undefined;
 }

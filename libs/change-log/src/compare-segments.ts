@@ -48,7 +48,7 @@ export async function findDifferingSegments(
   { etcdCluster, timeline, time, revision, compactRevision, rows }: ObservedRows,
   signal: AbortSignal | undefined,
 ): Promise<readonly DifferingSegment[]> {
-  const compared: (Pick<StoredSegment, 'after' | 'to' | 'crc' | 'last'> & {
+  const comparisons: (Pick<StoredSegment, 'after' | 'to' | 'crc' | 'last'> & {
     found: number;
     hasSameLastRow: boolean;
   })[] = [];
@@ -64,21 +64,22 @@ export async function findDifferingSegments(
       after >= compactRevision &&
       to <= revision;
     if (isComparable && crc !== undefined)
-      compared.push({ after, to, crc, last, found: 0, hasSameLastRow: false });
+      comparisons.push({ after, to, crc, last, found: 0, hasSameLastRow: false });
   }
-  const first = Math.min(...compared.map(({ after }) => after));
-  for (const { f64, u32, bytes, count } of compared.length === 0 ? [] : rows.batches()) {
+  const startRevision = Math.min(...comparisons.map(({ after }) => after));
+  for (const { f64, u32, bytes, count } of comparisons.length === 0 ? [] : rows.batches()) {
     for (let row = 0; row < count; row++) {
-      const main = f64[row * ROW_F64 + MAIN]!;
-      if (main <= first) continue;
-      const at = row * ROW_U32;
-      for (const each of compared) {
-        if (main <= each.after || main > each.to) continue;
-        each.found = combineCrc32c(each.found, u32[at + CRC]!, u32[at + LENGTH]!);
-        if (main === each.to && u32[at + SUB] === 0)
-          each.hasSameLastRow = bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) === each.last;
+      const mainRevision = f64[row * ROW_F64 + MAIN]!;
+      if (mainRevision <= startRevision) continue;
+      const u32Offset = row * ROW_U32;
+      for (const comparison of comparisons) {
+        if (mainRevision <= comparison.after || mainRevision > comparison.to) continue;
+        comparison.found = combineCrc32c(comparison.found, u32[u32Offset + CRC]!, u32[u32Offset + LENGTH]!);
+        if (mainRevision === comparison.to && u32[u32Offset + SUB] === 0)
+          comparison.hasSameLastRow =
+            bytes.toString('hex', (u32Offset + HASH) * 4, (u32Offset + HASH) * 4 + 16) === comparison.last;
       }
     }
   }
-  return compared.filter(({ crc, found }) => found !== crc);
+  return comparisons.filter(({ crc, found }) => found !== crc);
 }

@@ -7,9 +7,9 @@
 import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
-  lastWriteTime,
+  getLastWriteTime,
   listClusterObjects,
-  observedAtMs,
+  getObservationTimeMs,
   planReplay,
   readSegmentsAfter,
   type SegmentOutline,
@@ -43,38 +43,44 @@ export async function findDataLoss(
   const { snapshots } = await listClusterObjects(cluster, signal);
   const findFirst = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
     findFirstSummary(cluster, ids, matches, signal);
-  const before = await findLastUnambiguousBackup(cluster, snapshots, insteadOf, signal);
+  const backupBeforeLoss = await findLastUnambiguousBackup(cluster, snapshots, insteadOf, signal);
   // An imported file does not say which etcd wrote it, so the last backup before it decides.
-  const live =
+  const liveBackup =
     summary.source === 'cluster'
       ? summary
       : await findFirst(
           snapshots.filter((id) => id > insteadOf && id < summary.id).reverse(),
           (each) => each.source === 'cluster',
         );
-  if (before === undefined || live?.insteadOf !== insteadOf || !isSameEtcd(before, live)) return undefined;
+  if (
+    backupBeforeLoss === undefined ||
+    liveBackup?.insteadOf !== insteadOf ||
+    !isSameEtcd(backupBeforeLoss, liveBackup)
+  )
+    return undefined;
   const isAfterLoss = (each: SnapshotSummary): boolean =>
-    each.insteadOf === insteadOf && isSameEtcd(before, each);
-  const first =
+    each.insteadOf === insteadOf && isSameEtcd(backupBeforeLoss, each);
+  const firstBackupAfterLoss =
     (await findFirst(
       snapshots.filter((id) => id > insteadOf),
       isAfterLoss,
-    )) ?? live;
+    )) ?? liveBackup;
 
   const { segments, reached: revision } = planReplay(
-    before,
+    backupBeforeLoss,
     Infinity,
-    await readSegmentsAfter(cluster, before, signal),
+    await readSegmentsAfter(cluster, backupBeforeLoss, signal),
   );
-  const time = segments.length === 0 ? new Date(before.time) : estimateLastWriteTime(segments.at(-1)!);
-  const command = suggestCommand('recover', [before.id], { cluster: name, time: 'now' });
+  const time =
+    segments.length === 0 ? new Date(backupBeforeLoss.time) : estimateLastWriteTime(segments.at(-1)!);
+  const command = suggestCommand('recover', [backupBeforeLoss.id], { cluster: name, time: 'now' });
   return {
-    snapshot: first.id,
-    detectedAt: new Date(first.time),
-    lastWrite: { snapshot: before.id, revision, time },
+    snapshot: firstBackupAfterLoss.id,
+    detectedAt: new Date(firstBackupAfterLoss.time),
+    lastWrite: { snapshot: backupBeforeLoss.id, revision, time },
     message:
       `etcd lost its data: ${name} was at revision ${revision} at ${time.toISOString()}, ` +
-      `and had started again without that data by ${first.time}`,
+      `and had started again without that data by ${firstBackupAfterLoss.time}`,
     advice:
       `To recover the last write before the loss, run \`${command}\` with your other options. The same snapshot and --time now also work ` +
       `with the other commands. If ${name} was rebuilt on purpose, confirm that with \`etcd-kloset backup --new-cluster\`.`,
@@ -83,8 +89,10 @@ export async function findDataLoss(
 
 /** A paused follower receives the last writes only after the loss. Its last contact with etcd is then nearer to their time. */
 function estimateLastWriteTime(segment: SegmentOutline): Date {
-  const received = lastWriteTime(segment);
-  return segment.writeTimes === '' ? new Date(Math.min(+received, observedAtMs(segment))) : received;
+  const receivedAt = getLastWriteTime(segment);
+  return segment.writeTimes === ''
+    ? new Date(Math.min(+receivedAt, getObservationTimeMs(segment)))
+    : receivedAt;
 }
 
 /** A restore can change the cluster id, and losing the data then changes it back. The members keep their addresses. */

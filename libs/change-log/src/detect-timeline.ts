@@ -12,7 +12,7 @@ import {
   CLOCK_MARGIN_MS,
   compareCheckpoints,
   createCheckpoint,
-  observedAtMs,
+  getObservationTimeMs,
   type SnapshotSummary,
   writtenByMs,
 } from '@etcd-kloset/kloset';
@@ -100,17 +100,17 @@ async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Pro
   )
     return undefined;
 
-  const linked = Math.max(
+  const linkedRevision = Math.max(
     1,
     lastHash === undefined ? tail.sharedRevision : end.revision,
     overlap?.sharedRevision ?? 0,
   );
-  if (linked >= end.revision) return linked;
+  if (linkedRevision >= end.revision) return linkedRevision;
   // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the two.
-  const hasOnlyOtherRows = overlap !== undefined && overlap.olderRows > 0 && linked === 1;
+  const hasOnlyOtherRows = overlap !== undefined && overlap.olderRows > 0 && linkedRevision === 1;
   return hasOnlyOtherRows || hasRaftIndexFallen(end, observed) || hasBumpAfter(observed.rows, end.revision)
     ? undefined
-    : linked;
+    : linkedRevision;
 }
 
 async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Promise<boolean> {
@@ -118,15 +118,15 @@ async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Prom
   if (end.revision <= revision) return false;
   if (observed.isConfirmed && writtenByMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs) return true;
   // The store may be ahead because another process stored newer writes during this backup. Only the cluster can tell.
-  const current = await observed.readClusterRevision();
-  return current !== undefined && current < end.revision;
+  const currentRevision = await observed.readClusterRevision();
+  return currentRevision !== undefined && currentRevision < end.revision;
 }
 
 /** `etcdutl snapshot restore` resets the Raft index, which otherwise never decreases. */
 function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: ObservedState): boolean {
-  const [earlier, now] = [snapshot.etcd.raftIndex, observed.etcd.raftIndex];
-  const isComparable = observed.revision > revision && observedAtMs(snapshot) < observed.startedAtMs;
-  return isComparable && earlier !== undefined && now !== undefined && now < earlier;
+  const [earlierRaftIndex, now] = [snapshot.etcd.raftIndex, observed.etcd.raftIndex];
+  const isComparable = observed.revision > revision && getObservationTimeMs(snapshot) < observed.startedAtMs;
+  return isComparable && earlierRaftIndex !== undefined && now !== undefined && now < earlierRaftIndex;
 }
 
 /** A restore with a revision bump leaves a row without a value. */
@@ -145,18 +145,18 @@ export function findCheckpoints(
   revisions: ReadonlySet<number>,
 ): ReadonlyMap<number, Checkpoint & { readonly hash: string }> {
   const checksumsByRevision = new Map<number, { crcs: number[]; hash: string }>();
-  const lowest = [...revisions].reduce((least, each) => Math.min(least, each), Infinity);
+  const lowestRevision = [...revisions].reduce((least, each) => Math.min(least, each), Infinity);
   for (const { f64, u32, bytes, count } of rows?.batches() ?? []) {
-    if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < lowest) continue;
+    if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < lowestRevision) continue;
     for (let row = 0; row < count; row++) {
-      const [revision, at] = [f64[row * ROW_F64 + MAIN]!, row * ROW_U32];
-      if (revision < lowest || !revisions.has(revision)) continue;
-      if (u32[at + SUB] === 0)
+      const [revision, u32Offset] = [f64[row * ROW_F64 + MAIN]!, row * ROW_U32];
+      if (revision < lowestRevision || !revisions.has(revision)) continue;
+      if (u32[u32Offset + SUB] === 0)
         checksumsByRevision.set(revision, {
           crcs: [],
-          hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16),
+          hash: bytes.toString('hex', (u32Offset + HASH) * 4, (u32Offset + HASH) * 4 + 16),
         });
-      checksumsByRevision.get(revision)?.crcs.push(u32[at + CRC]!);
+      checksumsByRevision.get(revision)?.crcs.push(u32[u32Offset + CRC]!);
     }
   }
   return new Map(

@@ -2,7 +2,7 @@ import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { findUserKey, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { createLimiter } from '@etcd-kloset/timing';
 import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
-import { resourceKind } from './write-activity-counter.ts';
+import { getResourceKind } from './write-activity-counter.ts';
 
 /** Deletions beyond this limit count as ordinary deletions, so that their segment is not delayed. */
 const MAX_WAITING = 10_000;
@@ -25,7 +25,7 @@ export class EndedLeases {
     if (this.#waiting >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
       return undefined;
     const keys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
-    if (keys.some((key) => key.length === 0 || resourceKind(key) !== '')) return undefined;
+    if (keys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
     const failures = this.#failures;
     this.#waiting++;
     return this.#limit(
@@ -48,7 +48,7 @@ export class EndedLeases {
 }
 
 function copyUserKey({ value }: WatchedRow): Uint8Array {
-  const place = { keyStart: 0, keyEnd: 0 };
-  findUserKey(value, 0, value.length, place);
-  return Uint8Array.from(value.subarray(place.keyStart, place.keyEnd));
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
+  findUserKey(value, 0, value.length, keyBounds);
+  return Uint8Array.from(value.subarray(keyBounds.keyStart, keyBounds.keyEnd));
 }

@@ -53,7 +53,7 @@ export class ExtraBaseSnapshots {
   recordSegment({ etcdCluster, timeline, after, to }: SegmentDescription, rowBytes: number): void {
     this.#storedBytes += measureReplay([{ after, to, rowBytes }]);
     if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#notBefore) return;
-    this.#running ??= this.#takeIfNeeded({ etcdCluster, timeline })
+    this.#running ??= this.#takeSnapshotIfNeeded({ etcdCluster, timeline })
       .catch(this.#fail)
       .finally(() => (this.#running = undefined));
   }
@@ -63,15 +63,15 @@ export class ExtraBaseSnapshots {
     await this.#running;
   }
 
-  async #takeIfNeeded(origin: Origin): Promise<void> {
+  async #takeSnapshotIfNeeded(origin: Origin): Promise<void> {
     const { extraBases, inStore, limitConcurrency, note, warn, signal } = this.#options;
     if (extraBases === undefined || signal.aborted) return;
     const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
     const storedBytes = this.#storedBytes;
     const measureNow = (): Promise<ReplaySize> =>
       inStore((cluster) => this.#measureNewestReplay(cluster, origin));
-    const measure = (): Promise<ReplaySize> => limitConcurrency?.(measureNow) ?? measureNow();
-    const takeIfTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
+    const measureWithLimit = (): Promise<ReplaySize> => limitConcurrency?.(measureNow) ?? measureNow();
+    const takeSnapshotIfReplayTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
       if (size.bytes <= size.limit) return size;
       note?.('taking an extra base snapshot, so that restores replay less of the change log');
       await extraBases.take(signal);
@@ -79,12 +79,12 @@ export class ExtraBaseSnapshots {
       return { ...size, bytes: 0 };
     };
     try {
-      const size = await measure();
+      const size = await measureWithLimit();
       // Another snapshot may have been stored by the time that this cluster's turn comes.
       const { bytes, limit } = await (limitSnapshots === undefined || size.bytes <= size.limit
-        ? takeIfTooLong(size)
+        ? takeSnapshotIfReplayTooLong(size)
         : unlessAborted(
-            limitSnapshots(() => measure().then(takeIfTooLong)),
+            limitSnapshots(() => measureWithLimit().then(takeSnapshotIfReplayTooLong)),
             signal,
           ));
       const step = limit * STEP_SHARE;

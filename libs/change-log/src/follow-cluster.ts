@@ -15,7 +15,7 @@ import {
   recheckEpochBeforeCommit,
   SegmentWriter,
 } from '@etcd-kloset/kloset';
-import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
+import { KNOWN_PREFIXES, listKubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import { type FollowerState } from './chain-manager.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
 import { ExtraBaseSnapshots } from './extra-base-snapshots.ts';
@@ -38,30 +38,37 @@ const PROGRESS_NOTE_MS = 60 * 60_000;
 export async function followCluster(options: FollowOptions): Promise<void> {
   const { signal } = options;
   const clock = new FollowerClock();
-  const pending = new PendingSegments(options.memoryBudget, clock, options.everyMs);
+  const pendingSegments = new PendingSegments(options.memoryBudget, clock, options.everyMs);
   const times = new StoredTimes(options.onStored);
-  const [failed, ended] = [new AbortController(), new AbortController()];
-  const fail = (error: unknown): void => {
-    if (!signal.aborted) failed.abort(error);
+  const [failureController, endController] = [new AbortController(), new AbortController()];
+  const abortWithError = (error: unknown): void => {
+    if (!signal.aborted) failureController.abort(error);
   };
-  const watchOptions = { ...options, signal: AbortSignal.any([signal, failed.signal]) };
-  const extraBases = new ExtraBaseSnapshots(watchOptions, fail);
-  const storing = storeSegments({ pending, times, clock }, extraBases, ended.signal, options).catch(
-    (error: unknown) => failed.abort(error),
+  const watchOptions = { ...options, signal: AbortSignal.any([signal, failureController.signal]) };
+  const extraBases = new ExtraBaseSnapshots(watchOptions, abortWithError);
+  const storePromise = storeSegments(
+    { pending: pendingSegments, times, clock },
+    extraBases,
+    endController.signal,
+    options,
+  ).catch((error: unknown) => failureController.abort(error));
+  const watcher = new ClusterWatcher(
+    watchOptions,
+    { pending: pendingSegments, times, clock },
+    abortWithError,
   );
-  const watcher = new ClusterWatcher(watchOptions, { pending, times, clock }, fail);
   // If the machine was reverted together with etcd, the watch is still open, but the store holds a future that no longer exists.
   clock.onJump = (lastCertainMs) => {
-    pending.withdrawTimes(lastCertainMs);
+    pendingSegments.withdrawTimes(lastCertainMs);
     watcher.reconnect();
   };
-  await watcher.run().catch(fail);
-  if (signal.aborted) pending.closeLastSegment();
-  ended.abort();
-  await storing;
-  pending.releaseBudget();
+  await watcher.run().catch(abortWithError);
+  if (signal.aborted) pendingSegments.closeLastSegment();
+  endController.abort();
+  await storePromise;
+  pendingSegments.releaseBudget();
   await extraBases.waitUntilIdle();
-  failed.signal.throwIfAborted();
+  failureController.signal.throwIfAborted();
 }
 
 /** Stores queued segments until the watcher has ended. While the store is unavailable, they stay in the queue. */
@@ -83,7 +90,7 @@ async function storeSegments(
   const startTime = new Date();
   let [checkedAt, notedAt] = [Date.now(), Date.now()];
   let isUnavailable = false;
-  let stored: number | undefined;
+  let storedRevision: number | undefined;
   let prefixes: string[] | undefined;
   const batch = { wake: () => undefined };
   const writer = new SegmentWriter({
@@ -99,15 +106,20 @@ async function storeSegments(
   });
   ended.addEventListener('abort', () => memoryBudget?.leave(batch));
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
-    for (let next = pending.oldestReadySegment(); next !== undefined; next = pending.oldestReadySegment()) {
-      if ((await next.timeline) !== undefined) prefixes ??= await readKubernetesPrefixes(cluster);
+    for (
+      let nextSegment = pending.oldestReadySegment();
+      nextSegment !== undefined;
+      nextSegment = pending.oldestReadySegment()
+    ) {
+      if ((await nextSegment.timeline) !== undefined) prefixes ??= await readKubernetesPrefixes(cluster);
       // A base snapshot may take long, and the clock is checked right before the upload.
-      if ((await next.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
-      const description = await next.buildHeader(prefixes);
+      if ((await nextSegment.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
+      const description = await nextSegment.buildHeader(prefixes);
       // The watcher may have discarded revisions while the description was awaited.
-      if (next !== pending.oldestReadySegment() || description.to !== next.endPosition.revision) continue;
+      if (nextSegment !== pending.oldestReadySegment() || description.to !== nextSegment.endPosition.revision)
+        continue;
       if (description.timeline !== undefined) {
-        const { rows, receivedAt } = next;
+        const { rows, receivedAt } = nextSegment;
         if (Date.now() - checkedAt > STORE_CHECK_MS) {
           await recheckEpochBeforeCommit(cluster, {
             begun: startTime,
@@ -116,19 +128,19 @@ async function storeSegments(
           });
           checkedAt = Date.now();
         }
-        next.chain.previous = await writer.put(cluster, { description, rows }, receivedAt);
+        nextSegment.chain.previous = await writer.put(cluster, { description, rows }, receivedAt);
         extraBases.recordSegment(description, rows.bytes.length);
-        stored = description.to;
-        times.recordStoredRevision(stored);
+        storedRevision = description.to;
+        times.recordStoredRevision(storedRevision);
         if (isUnavailable || Date.now() - notedAt > PROGRESS_NOTE_MS) {
           note?.(
-            `${isUnavailable ? 'the store is available again; ' : ''}all changes up to revision ${stored} are stored`,
+            `${isUnavailable ? 'the store is available again; ' : ''}all changes up to revision ${storedRevision} are stored`,
           );
           notedAt = Date.now();
         }
         isUnavailable = false;
       }
-      pending.remove(next);
+      pending.remove(nextSegment);
     }
   };
   for (let intervalMs = Math.min(firstIntervalMs, everyMs); ; intervalMs = everyMs) {
@@ -150,7 +162,7 @@ async function storeSegments(
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);
       if (ended.aborted) {
         warn?.(
-          `stopped, but the changes after revision ${pending.oldestReadySegment()?.from.revision ?? stored} are not stored. The next start reads them from etcd again, unless it has compacted them`,
+          `stopped, but the changes after revision ${pending.oldestReadySegment()?.from.revision ?? storedRevision} are not stored. The next start reads them from etcd again, unless it has compacted them`,
         );
         throw error;
       }
@@ -158,11 +170,12 @@ async function storeSegments(
       await sleep(Math.min(everyMs, RETRY_MS), undefined, { signal: ended }).catch(() => undefined);
     }
   }
-  if (stored !== undefined) note?.(`stopped; all changes up to revision ${stored} are stored`);
+  if (storedRevision !== undefined)
+    note?.(`stopped; all changes up to revision ${storedRevision} are stored`);
 }
 
 /** A deletion has no value that would reveal the prefix of its API server, so the prefixes come from a snapshot. */
 async function readKubernetesPrefixes(cluster: Cluster): Promise<string[]> {
   const summary = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
-  return [...new Set([...KNOWN_PREFIXES, ...kubernetesKeyPrefixes(summary ?? {})])];
+  return [...new Set([...KNOWN_PREFIXES, ...listKubernetesKeyPrefixes(summary ?? {})])];
 }

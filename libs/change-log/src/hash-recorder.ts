@@ -58,12 +58,12 @@ export class HashRecorder {
       if (disagreement !== undefined) warn?.(`${disagreement}: one of them is corrupt`);
       return true;
     };
-    const oldest = await client.oldestRevision(this.#compactRevision, received);
-    if (oldest > this.#compactRevision) {
-      const current = Number(await client.linearizableRevision());
+    const oldestRevision = await client.oldestRevision(this.#compactRevision, received);
+    if (oldestRevision > this.#compactRevision) {
+      const currentRevision = Number(await client.linearizableRevision());
       if (!isUninterrupted()) return;
-      this.#compactRevision = this.#unhashedCompaction = oldest;
-      this.#pending.recordCompaction([current, oldest]);
+      this.#compactRevision = this.#unhashedCompaction = oldestRevision;
+      this.#pending.recordCompaction([currentRevision, oldestRevision]);
     }
     // etcd has the hash only once the compaction has finished, so the next check asks again.
     if (this.#unhashedCompaction !== undefined && (await recordHashes(this.#unhashedCompaction, true)))

@@ -7,7 +7,7 @@ import {
   ignoreObjectError,
   isBackdatedId,
   isSegment,
-  lastRevisionOf,
+  getLastRevision,
   listCheckpoints,
   mergeCheckpoints,
   planReplay,
@@ -52,15 +52,15 @@ export async function readHistoryEnd(
   signal: AbortSignal | undefined,
 ): Promise<HistoryEnd | undefined> {
   let snapshot = latest?.etcd.clusterId === undefined ? undefined : latest;
-  let recorded = snapshot?.etcd.timeline;
+  let recordedTimeline = snapshot?.etcd.timeline;
   for (const id of snapshotIds.slice(-MAX_SNAPSHOTS_READ).reverse()) {
-    if (recorded !== undefined) break;
-    const older =
+    if (recordedTimeline !== undefined) break;
+    const olderSnapshot =
       id === latest?.id || isBackdatedId(id)
         ? undefined
         : await ignoreObjectError(readSummary(cluster, id), signal);
-    if (older?.etcd.clusterId !== undefined) snapshot ??= older;
-    recorded = older?.etcd.timeline;
+    if (olderSnapshot?.etcd.clusterId !== undefined) snapshot ??= olderSnapshot;
+    recordedTimeline = olderSnapshot?.etcd.timeline;
   }
   if (snapshot === undefined) return undefined;
   const etcdCluster = snapshot.etcd.clusterId!;
@@ -70,27 +70,27 @@ export async function readHistoryEnd(
       : (await readNewestSegments(cluster, new Date(snapshot.time), signal)).filter(
           (each) => each.etcdCluster === etcdCluster && each.timeline !== undefined,
         );
-  const timelineOf = (piece: HistoryPiece): number =>
-    (isSegment(piece) ? piece.timeline : undefined) ?? recorded ?? 1;
+  const getPieceTimeline = (piece: HistoryPiece): number =>
+    (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimeline ?? 1;
   const pieces = [snapshot, ...segments].sort(compareByObservation);
-  const newest = pieces.at(-1)!;
-  const timeline = timelineOf(newest);
+  const newestPiece = pieces.at(-1)!;
+  const timeline = getPieceTimeline(newestPiece);
   return {
     ...describeTail(
-      newest,
-      pieces.filter((each) => timelineOf(each) === timeline),
+      newestPiece,
+      pieces.filter((each) => getPieceTimeline(each) === timeline),
     ),
     etcdCluster,
     timeline,
-    highestTimeline: Math.max(...pieces.map(timelineOf)),
-    newest,
+    highestTimeline: Math.max(...pieces.map(getPieceTimeline)),
+    newest: newestPiece,
     snapshot,
   };
 }
 
 /** @param earlier pieces of the same timeline, oldest first. They supply the checkpoints before the last piece. */
 export function describeTail(last: HistoryPiece, earlier: readonly HistoryPiece[]): HistoryTail {
-  const revision = lastRevisionOf(last);
+  const revision = getLastRevision(last);
   const checkpoints = [...mergeCheckpoints([...earlier, last].map(listCheckpoints))];
   return {
     revision,

@@ -1,4 +1,4 @@
-export { resourceKind } from './write-activity-counter.ts';
+export { getResourceKind } from './write-activity-counter.ts';
 export { describeDisagreement } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
 export { type DataLoss, findDataLoss, isSameEtcd } from './data-loss.ts';

@@ -1,6 +1,6 @@
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type SegmentOutline } from '@etcd-kloset/kloset';
-import { emptyFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
+import { createEmptyFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 import { type WatchedRow } from './watch-events-to-rows.ts';
 
 /** The follower remembers this many leases. If it forgets one, it asks etcd for the TTL again. */
@@ -14,7 +14,7 @@ export type LeaseAnswer = Promise<readonly [id: string, seconds: number] | undef
 /** Asks etcd once for the granted TTL of each lease. A watch reports only the lease id. */
 export class LeaseRequests {
   readonly #client: EtcdClient;
-  readonly #fields = emptyFields();
+  readonly #fields = createEmptyFields();
   readonly #requested = new Set<bigint>();
   #outstanding = 0;
 

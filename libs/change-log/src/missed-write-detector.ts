@@ -1,4 +1,4 @@
-import { emptyFields, type KeyHasher, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
+import { createEmptyFields, type KeyHasher, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 
 /** A slot takes 20 bytes. The table starts small, because many clusters write to only a few hundred keys. */
 const MIN_SLOTS = 256;
@@ -11,7 +11,7 @@ const MAX_SLOTS = 4096;
  * The number of slots is limited. If two keys share a slot, the newer one is remembered.
  */
 export class KeyVersions {
-  readonly #fields = emptyFields();
+  readonly #fields = createEmptyFields();
   readonly #hasher: KeyHasher;
   #slots = new VersionHashTable(MIN_SLOTS);
 
@@ -32,12 +32,12 @@ export class KeyVersions {
     const slot = this.#slots.slotIndex(low);
     const { hashes, versions, revisions } = this.#slots;
     const isKnown = hashes[2 * slot] === low && hashes[2 * slot + 1] === high;
-    const [seenAt, seen] = [revisions[slot]!, versions[slot]!];
+    const [seenAt, seenVersion] = [revisions[slot]!, versions[slot]!];
     // A deletion has no version.
     this.#slots.put(low, high, fields.version, revision);
     if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.withDoubledSize();
     if (!isKnown || seenAt === 0) return undefined;
-    const isNextVersion = fields.version === 0 ? seen > 0 : fields.version === seen + 1;
+    const isNextVersion = fields.version === 0 ? seenVersion > 0 : fields.version === seenVersion + 1;
     return isNextVersion ? undefined : seenAt;
   }
 }
@@ -77,11 +77,11 @@ class VersionHashTable {
   }
 
   withDoubledSize(): VersionHashTable {
-    const doubled = new VersionHashTable(2 * this.count);
+    const doubledTable = new VersionHashTable(2 * this.count);
     for (const [slot, revision] of this.revisions.entries()) {
       if (revision === 0) continue;
-      doubled.put(this.hashes[2 * slot]!, this.hashes[2 * slot + 1]!, this.versions[slot]!, revision);
+      doubledTable.put(this.hashes[2 * slot]!, this.hashes[2 * slot + 1]!, this.versions[slot]!, revision);
     }
-    return doubled;
+    return doubledTable;
   }
 }

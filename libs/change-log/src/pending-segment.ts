@@ -13,7 +13,7 @@ import {
   findUserKey,
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
-  emptyFields,
+  createEmptyFields,
   parseCanonicalKeyValue,
 } from '@etcd-kloset/mvcc';
 import { inferApiServerPrefix, KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
@@ -103,9 +103,9 @@ export class PendingSegment {
 
   /** Returns the empty segment that continues this one. */
   createNextSegment(): PendingSegment {
-    const last = this.revisions.at(-1);
-    const before = last === undefined ? this.before : toCheckpoint(last);
-    return new PendingSegment(this.endPosition, this.timeline, before, this.chain);
+    const lastRevision = this.revisions.at(-1);
+    const previousCheckpoint = lastRevision === undefined ? this.before : toCheckpoint(lastRevision);
+    return new PendingSegment(this.endPosition, this.timeline, previousCheckpoint, this.chain);
   }
 
   get endPosition(): Position {
@@ -164,30 +164,34 @@ export class PendingSegment {
 
   #countActivity(prefixes: string[], leaseEnds: ReadonlySet<number>): SegmentDescription['activity'] {
     const counter = new ActivityCounter();
-    const fields = emptyFields();
+    const fields = createEmptyFields();
     for (const { revision, atMs, bytes, lengths, tombstones } of this.revisions) {
       let start = 0;
       for (const [row, length] of lengths.entries()) {
         const isDeletion = tombstones[row] === 1;
-        const place = { keyStart: 0, keyEnd: 0 };
+        const keyBounds = { keyStart: 0, keyEnd: 0 };
         const valueStart = start + (isDeletion ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
         const end = (start += length);
-        findUserKey(bytes, valueStart, end, place);
-        const change = { key: bytes.subarray(place.keyStart, place.keyEnd), revision, atMs };
+        findUserKey(bytes, valueStart, end, keyBounds);
+        const change = { key: bytes.subarray(keyBounds.keyStart, keyBounds.keyEnd), revision, atMs };
         if (isDeletion) {
           counter.addDeletion(change, prefixes, leaseEnds.has(revision));
           continue;
         }
         const isParsed = parseCanonicalKeyValue(bytes, valueStart, end, fields);
         const value = { start: fields.valueStart, end: fields.valueEnd };
-        const key = bytes.toString('latin1', place.keyStart, place.keyEnd);
+        const key = bytes.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd);
         if (
           isParsed &&
           key.startsWith('/') &&
           prefixes.length < MAX_PREFIXES &&
           !prefixes.some((prefix) => key.startsWith(prefix))
         ) {
-          const prefix = inferApiServerPrefix(bytes, { start: place.keyStart, end: place.keyEnd }, value);
+          const prefix = inferApiServerPrefix(
+            bytes,
+            { start: keyBounds.keyStart, end: keyBounds.keyEnd },
+            value,
+          );
           if (prefix !== undefined) prefixes.push(prefix);
         }
         const isUpdate = isParsed && fields.version > 1;

@@ -82,11 +82,11 @@ export class PendingSegments {
   /** Records that etcd had no later revision at a time. On an idle cluster, that leads to a heartbeat. */
   recordClusterRevision(revision: number, atMs: number): void {
     this.#head = { revision, atMs };
-    const open = this.#open!;
-    if (revision !== open.endPosition.revision) return;
+    const openSegment = this.#open!;
+    if (revision !== openSegment.endPosition.revision) return;
     this.#contact = { ...this.#contact, seenAt: atMs };
-    open.liveness.upToDateAt = atMs;
-    if (this.#bytes === 0 && this.#closed.length === 0 && this.#heartbeats.isDue) this.#close(open);
+    openSegment.liveness.upToDateAt = atMs;
+    if (this.#bytes === 0 && this.#closed.length === 0 && this.#heartbeats.isDue) this.#close(openSegment);
   }
 
   /** Closes the last segment of a follower that was asked to stop. */
@@ -104,15 +104,18 @@ export class PendingSegments {
     this.#head = undefined;
     if (this.#open !== undefined) this.#open.liveness = {};
     this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
-    for (const each of this.#closed) {
-      each.revisions = each.revisions.map((revision) => ({
+    for (const closedSegment of this.#closed) {
+      closedSegment.revisions = closedSegment.revisions.map((revision) => ({
         ...revision,
         atMs,
         isLate: true,
         notBeforeMs: undefined,
         clockErrorMs: 0,
       }));
-      each.liveness = { connectedAt, seenAt: Math.min(lastCertainMs, each.liveness.seenAt ?? Infinity) };
+      closedSegment.liveness = {
+        connectedAt,
+        seenAt: Math.min(lastCertainMs, closedSegment.liveness.seenAt ?? Infinity),
+      };
     }
   }
 
@@ -137,21 +140,21 @@ export class PendingSegments {
   ): void {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
     if (this.#open!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
-    const open = this.#open!;
-    open.add(revision, arrival, isLeaseEnd);
-    open.leases.push(...leases);
-    open.liveness.upToDateAt =
-      this.#head?.revision === open.endPosition.revision ? this.#head.atMs : undefined;
-    if (open.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
+    const openSegment = this.#open!;
+    openSegment.add(revision, arrival, isLeaseEnd);
+    openSegment.leases.push(...leases);
+    openSegment.liveness.upToDateAt =
+      this.#head?.revision === openSegment.endPosition.revision ? this.#head.atMs : undefined;
+    if (openSegment.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
     this.#updateBudgetAndWake();
   }
 
   /** Drops the buffered revisions that are greater than the given one. */
   discardAfter(revision: number): void {
     this.closeOpenSegment();
-    for (const each of this.#closed.filter(({ endPosition }) => endPosition.revision > revision)) {
-      each.revisions = each.revisions.filter((row) => row.revision <= revision);
-      each.liveness.upToDateAt = undefined;
+    for (const closedSegment of this.#closed.filter(({ endPosition }) => endPosition.revision > revision)) {
+      closedSegment.revisions = closedSegment.revisions.filter((row) => row.revision <= revision);
+      closedSegment.liveness.upToDateAt = undefined;
     }
     this.#open!.liveness = {};
     this.#contact = {};
@@ -161,16 +164,16 @@ export class PendingSegments {
 
   /** Makes the open segment ready to be stored. */
   closeOpenSegment(): void {
-    const open = this.#open;
-    if (open !== undefined && open.revisions.length > 0) this.#close(open);
+    const openSegment = this.#open;
+    if (openSegment !== undefined && openSegment.revisions.length > 0) this.#close(openSegment);
   }
 
   /** Closes the open segment even without changes, if that keeps the last time at which an ended watch was up to date. */
   #closeWithLastContact(): void {
-    const open = this.#open;
+    const openSegment = this.#open;
     const hasUnrecordedContact =
-      (open?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
-    if (hasUnrecordedContact) this.#close(open!);
+      (openSegment?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
+    if (hasUnrecordedContact) this.#close(openSegment!);
     else this.closeOpenSegment();
     if (this.#open !== undefined) this.#open.liveness = {};
   }

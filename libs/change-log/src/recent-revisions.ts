@@ -41,15 +41,18 @@ export async function readRecentRevisions(
   to: number,
   signal: AbortSignal,
 ): Promise<RecentRevisions> {
-  const recent = new RecentRevisions(to);
+  const recentRevisions = new RecentRevisions(to);
   // The compaction revision itself may lack deletions.
-  const from = BigInt((await client.oldestRevision(Math.max(1, to - COMPARED_REVISIONS), to)) + 1);
-  if (from > to) return recent;
+  const startRevision = BigInt((await client.oldestRevision(Math.max(1, to - COMPARED_REVISIONS), to)) + 1);
+  if (startRevision > to) return recentRevisions;
   try {
-    for await (const received of convertWatchEventsToRows(client.watch({ from, signal }), from)) {
-      if (received.revision > to && received.rows.length > 0) break;
-      if (received.rows.length > 0) recent.add(received);
-      if (recent.checkpoints.has(to)) return recent;
+    for await (const receivedRevision of convertWatchEventsToRows(
+      client.watch({ from: startRevision, signal }),
+      startRevision,
+    )) {
+      if (receivedRevision.revision > to && receivedRevision.rows.length > 0) break;
+      if (receivedRevision.rows.length > 0) recentRevisions.add(receivedRevision);
+      if (recentRevisions.checkpoints.has(to)) return recentRevisions;
     }
   } catch (error) {
     if (!(error instanceof EtcdError) || error.code !== 'etcd.compacted') throw error;
@@ -74,28 +77,28 @@ export async function compareWithCluster(
   signal: AbortSignal,
   matchesHash?: (row: WatchedRow) => boolean,
 ): Promise<RecentRevisions | HistoryBreak> {
-  const { revision: after } = tail;
-  const current = Number(await client.linearizableRevision());
-  if (current < after)
+  const { revision: afterRevision } = tail;
+  const currentRevision = Number(await client.linearizableRevision());
+  if (currentRevision < afterRevision)
     return {
-      after,
+      after: afterRevision,
       cause: 'rollback',
-      reason: `The cluster is at revision ${current}, but was already at revision ${after}: it has been restored, or has lost its data.`,
+      reason: `The cluster is at revision ${currentRevision}, but was already at revision ${afterRevision}: it has been restored, or has lost its data.`,
     };
-  const recent = await readRecentRevisions(client, after, signal);
-  const { hasDiverged, sharedRevision } = compareCheckpoints(tail.checkpoints, recent.checkpoints);
-  const isHashEqual = recent.lastRows && matchesHash?.(recent.lastRows[0]!);
+  const recentRevisions = await readRecentRevisions(client, afterRevision, signal);
+  const { hasDiverged, sharedRevision } = compareCheckpoints(tail.checkpoints, recentRevisions.checkpoints);
+  const isHashEqual = recentRevisions.lastRows && matchesHash?.(recentRevisions.lastRows[0]!);
   if (hasDiverged || isHashEqual === false)
     return {
-      after,
+      after: afterRevision,
       cause: 'rollback',
-      reason: `The cluster's data up to revision ${after} differs from the stored data: it has been restored, or has lost its data.`,
+      reason: `The cluster's data up to revision ${afterRevision} differs from the stored data: it has been restored, or has lost its data.`,
     };
   // Every history begins with the empty revision 1.
-  if (sharedRevision === after || isHashEqual === true || after === 1) return recent;
+  if (sharedRevision === afterRevision || isHashEqual === true || afterRevision === 1) return recentRevisions;
   return {
-    after,
-    cause: current === after ? 'unconfirmed' : 'compaction',
-    reason: `etcd has compacted the changes after revision ${after}.`,
+    after: afterRevision,
+    cause: currentRevision === afterRevision ? 'unconfirmed' : 'compaction',
+    reason: `etcd has compacted the changes after revision ${afterRevision}.`,
   };
 }

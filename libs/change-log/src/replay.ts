@@ -59,26 +59,27 @@ export async function replayChangeLog(
   const cluster =
     maxHeldBytes > 0 && snapshot.original === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
   const candidates = segments ?? (await readSegmentsAfter(cluster, summary, signal));
-  const last = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
-  const unusable = new Set<string>();
-  const corrupt: SegmentOutline[] = [];
+  const lastRowChecksums = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
+  const unusableIds = new Set<string>();
+  const corruptSegments: SegmentOutline[] = [];
   for (;;) {
-    const plan = planReplay(summary, revision, candidates, unusable);
-    if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan, corrupt);
-    const from = { revision: Math.max(1, summary.revision), crc: last?.crc };
-    const replayedChunks = new ReplayedChunks(cluster, from, revision, maxHeldBytes);
-    const previousUnusableCount = unusable.size;
+    const plan = planReplay(summary, revision, candidates, unusableIds);
+    if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan, corruptSegments);
+    const startPosition = { revision: Math.max(1, summary.revision), crc: lastRowChecksums?.crc };
+    const replayedChunks = new ReplayedChunks(cluster, startPosition, revision, maxHeldBytes);
+    const previousUnusableCount = unusableIds.size;
     for await (const { head, rows, chunk } of decryptSegments(
       cluster,
       plan.segments,
       snapshot.decodedChunks,
       signal,
     )) {
-      if (rows === undefined) corrupt.push(head);
-      const isUnbroken = unusable.size === previousUnusableCount;
-      if (rows === undefined || (isUnbroken && !replayedChunks.add(head, rows, chunk))) unusable.add(head.id);
+      if (rows === undefined) corruptSegments.push(head);
+      const isUnbroken = unusableIds.size === previousUnusableCount;
+      if (rows === undefined || (isUnbroken && !replayedChunks.add(head, rows, chunk)))
+        unusableIds.add(head.id);
     }
-    if (unusable.size > previousUnusableCount) continue;
+    if (unusableIds.size > previousUnusableCount) continue;
     replayedChunks.buildTable();
     const state = {
       ...snapshot,
@@ -124,26 +125,31 @@ async function* decryptSegments(
     chunk: Uint8Array | undefined,
   ): Promise<DecryptedSegment> => {
     if (chunk === undefined) return { head, rows: undefined };
-    const place = { store: ring.store, cluster: id };
-    const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), place, chunkName(id, head.digest));
-    const { index, values } = await opened.sections();
+    const chunkContext = { store: ring.store, cluster: id };
+    const openedChunk = openChunk(
+      chunk,
+      (epoch) => ring.dataPrivateKey(epoch),
+      chunkContext,
+      chunkName(id, head.digest),
+    );
+    const { index, values } = await openedChunk.sections();
     return { head, rows: decodeRowsPayload(index, values), chunk };
   };
   // A replay that continues an earlier one starts in the last segment of that one.
-  const first = path[0] && decodedChunks?.get(path[0].digest);
-  if (first !== undefined) yield { head: path[0]!, rows: first };
-  const opening: Promise<DecryptedSegment>[] = [];
+  const firstChunk = path[0] && decodedChunks?.get(path[0].digest);
+  if (firstChunk !== undefined) yield { head: path[0]!, rows: firstChunk };
+  const pendingDecryptions: Promise<DecryptedSegment>[] = [];
   for await (const { head, chunk } of readRowsOfSegments(
     cluster,
-    path.slice(first === undefined ? 0 : 1),
+    path.slice(firstChunk === undefined ? 0 : 1),
     signal,
   )) {
-    const next = decryptSegment(head, chunk);
+    const nextSegment = decryptSegment(head, chunk);
     // The promise is awaited later. This only prevents an unhandled rejection until then.
-    next.catch(() => undefined);
-    if (opening.push(next) > OPENED_AHEAD) yield await opening.shift()!;
+    nextSegment.catch(() => undefined);
+    if (pendingDecryptions.push(nextSegment) > OPENED_AHEAD) yield await pendingDecryptions.shift()!;
   }
-  for (const each of opening) yield await each;
+  for (const decryption of pendingDecryptions) yield await decryption;
 }
 
 const OPENED_AHEAD = 3;
@@ -192,22 +198,26 @@ class ReplayedChunks {
    */
   add(segment: SegmentOutline, rows: DecodedRows, encrypted: Uint8Array | undefined): boolean {
     const { digest, to } = segment;
-    const reached = this.#reached;
+    const reachedPosition = this.#reached;
     // Row hashes are left out, because only backups need them.
     const columns = computeRowColumns(rows);
-    const crcAt = (revision: number): number | undefined => columns.crc[columns.main.indexOf(revision)];
-    const end = segment.after === reached.revision ? segment.before : crcAt(reached.revision);
-    if (end !== undefined && reached.crc !== undefined && end !== reached.crc) return false;
-    this.#reached = { revision: to, crc: crcAt(to) };
+    const getCrcAtRevision = (revision: number): number | undefined =>
+      columns.crc[columns.main.indexOf(revision)];
+    const end =
+      segment.after === reachedPosition.revision
+        ? segment.before
+        : getCrcAtRevision(reachedPosition.revision);
+    if (end !== undefined && reachedPosition.crc !== undefined && end !== reachedPosition.crc) return false;
+    this.#reached = { revision: to, crc: getCrcAtRevision(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
-    const { columns: _columns, ...described } = section;
+    const { columns: _columns, ...sectionFields } = section;
     const [tracker] = createEmptyLiveRowTrackers([
-      { ...described, table: '', section: this.#untabled.length, live: undefined },
+      { ...sectionFields, table: '', section: this.#untabled.length, live: undefined },
     ]);
     for (let row = 0; row < columns.count; row++) {
       const revision = columns.main[row]!;
       // Segments can overlap, so rows that an earlier segment supplied are skipped.
-      if (revision <= reached.revision || revision > Math.min(to, this.#until)) continue;
+      if (revision <= reachedPosition.revision || revision > Math.min(to, this.#until)) continue;
       markLive(tracker!, row, 0);
       this.last = revision;
     }
@@ -226,15 +236,15 @@ class ReplayedChunks {
 
   /** Builds a table for the segments that have none yet. It must be called after the last segment. */
   buildTable(): void {
-    const withoutTable = this.#untabled.splice(0);
-    if (withoutTable.length === 0) return;
+    const sectionsWithoutTable = this.#untabled.splice(0);
+    if (sectionsWithoutTable.length === 0) return;
     const { digest, size, parts } = encryptTable(
       this.#cluster,
-      withoutTable.map(({ section }) => section),
+      sectionsWithoutTable.map(({ section }) => section),
     );
     this.tables.push({ digest, size });
     this.#objects.set(tableName(this.#cluster.id, digest), Buffer.concat(parts));
-    for (const { chunk } of withoutTable) this.chunks.push({ ...chunk, table: digest });
+    for (const { chunk } of sectionsWithoutTable) this.chunks.push({ ...chunk, table: digest });
   }
 
   /** Returns the cluster's storage, extended by these chunks and tables. */
@@ -249,16 +259,19 @@ function missingRevisionsError(
   { reached, gapEnd, retractedBy }: ReplayPlan,
   corrupt: readonly SegmentOutline[],
 ): SnapshotOperationError {
-  const [from, to] = [reached + 1, Math.min(revision, gapEnd)];
-  const missing = from === to ? `revision ${from} is missing` : `revisions ${from} to ${to} are missing`;
-  const damaged = corrupt.find((each) => each.after <= reached && reached < each.to);
+  const [firstRevision, lastRevision] = [reached + 1, Math.min(revision, gapEnd)];
+  const missingText =
+    firstRevision === lastRevision
+      ? `revision ${firstRevision} is missing`
+      : `revisions ${firstRevision} to ${lastRevision} are missing`;
+  const damagedSegment = corrupt.find((each) => each.after <= reached && reached < each.to);
   const cause =
-    damaged === undefined
+    damagedSegment === undefined
       ? ''
-      : `The object ${changeLogObjectName(folder.id, damaged.rows.object)} is corrupt. `;
+      : `The object ${changeLogObjectName(folder.id, damagedSegment.rows.object)} is corrupt. `;
   return new SnapshotOperationError(
     'moment.ahead',
-    `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missing}`,
+    `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missingText}`,
     {
       advice:
         `The snapshot holds revisions ${Math.max(1, compactRevision)} to ${Math.max(1, last)}` +
@@ -268,7 +281,7 @@ function missingRevisionsError(
           ? ''
           : `The object ${changeLogObjectName(folder.id, retractedBy)} records that the change log differs from etcd's data after that. `) +
         `\`etcd-kloset restore-points --revision ${revision}\` searches the other snapshots of ${cluster}.`,
-      context: { snapshot: id, revision, from, to },
+      context: { snapshot: id, revision, from: firstRevision, to: lastRevision },
     },
   );
 }

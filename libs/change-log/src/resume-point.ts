@@ -47,9 +47,10 @@ export async function findResumePoint(
     now: new Date(),
     warn,
   });
-  const latest = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestIntact(cluster, listing);
   const snapshot =
-    latest && (await ignoreObjectError(resolveSnapshot({ ...latest, cluster, markers: listing.markers })));
+    latestSnapshot &&
+    (await ignoreObjectError(resolveSnapshot({ ...latestSnapshot, cluster, markers: listing.markers })));
   if (snapshot?.summary.etcd.clusterId !== etcdCluster) return undefined;
   const { summary, map } = snapshot;
   const { segments, retractedBy } = planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary));
@@ -95,9 +96,10 @@ export async function readLatestHistoryEnd(
     now: new Date(),
     warn: () => undefined,
   });
-  const latest = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestIntact(cluster, listing);
   const summary =
-    latest && (latest.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latest.id))));
+    latestSnapshot &&
+    (latestSnapshot.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latestSnapshot.id))));
   const ownBackup =
     summary?.etcd.clusterId === etcdCluster
       ? summary

@@ -27,11 +27,11 @@ export class StoredTimes {
 
   /** Starts again at a revision, which counts as stored once its base snapshot is. */
   restartAt(revision: number, hasBase: Promise<boolean>): void {
-    const beginning = ++this.#beginning;
+    const generation = ++this.#beginning;
     this.#stored = undefined;
     this.#observed = [];
     void hasBase.then((baseExists) => {
-      if (baseExists && beginning === this.#beginning) this.recordStoredRevision(revision);
+      if (baseExists && generation === this.#beginning) this.recordStoredRevision(revision);
     });
   }
 

@@ -60,15 +60,20 @@ export async function verifyReplayAgainstRecordedHashes(
   const base = (state.original ?? state).summary;
   const { revision } = state.summary;
   const hashes = selectRecomputableHashes(base, segments);
-  const before = hashes.findLast((each) => each.revision <= revision)?.revision;
-  const verifiedRevision = before ?? (base.proof === 'proven' ? base.revision : undefined);
-  const after =
+  const previousHashRevision = hashes.findLast((each) => each.revision <= revision)?.revision;
+  const verifiedRevision = previousHashRevision ?? (base.proof === 'proven' ? base.revision : undefined);
+  const nextHashRevision =
     verifiedRevision === undefined || verifiedRevision === revision
       ? undefined
       : hashes.find((each) => each.revision > revision && each.compactRevision <= verifiedRevision)?.revision;
-  const extended = after === undefined ? undefined : await replayIfPossible(state, after, segments, signal);
+  const extendedReplay =
+    nextHashRevision === undefined
+      ? undefined
+      : await replayIfPossible(state, nextHashRevision, segments, signal);
   const surroundingHashes = hashes.filter(
-    (each) => each.revision === before || (extended !== undefined && each.revision === after),
+    (each) =>
+      each.revision === previousHashRevision ||
+      (extendedReplay !== undefined && each.revision === nextHashRevision),
   );
   // A replay appends its chunks to those of its base.
   const ownChunks = state.map.rowChunks.length;
@@ -77,9 +82,9 @@ export async function verifyReplayAgainstRecordedHashes(
     ((rows, row, chunk, columns, entry) => {
       if (chunk < ownChunks) visit(rows, row, chunk, columns, entry);
     });
-  const result = await compareHashes(extended ?? state, base, surroundingHashes, signal, visitOwnRows);
+  const result = await compareHashes(extendedReplay ?? state, base, surroundingHashes, signal, visitOwnRows);
   if (result.status === 'mismatch') return result;
-  const verifiedUpTo = extended === undefined ? verifiedRevision : revision;
+  const verifiedUpTo = extendedReplay === undefined ? verifiedRevision : revision;
   return { status: verifiedUpTo === revision ? 'verified' : 'unverified', verifiedUpTo };
 }
 
@@ -107,13 +112,14 @@ export async function verifyChangeLog(
   const hashes = selectRecomputableHashes(snapshot.summary, segments).filter(
     ({ revision }) => revision <= upTo,
   );
-  const last = hashes.at(-1)?.revision;
-  const state = last === undefined ? undefined : await replayIfPossible(snapshot, last, segments, signal);
+  const lastRevision = hashes.at(-1)?.revision;
+  const state =
+    lastRevision === undefined ? undefined : await replayIfPossible(snapshot, lastRevision, segments, signal);
   if (state === undefined) return { status: 'unverified', verifiedUpTo: undefined };
   return compareHashes(
     state,
     snapshot.summary,
-    hashes.filter(({ revision }) => !onlyNewest || revision === last),
+    hashes.filter(({ revision }) => !onlyNewest || revision === lastRevision),
     signal,
   );
 }
@@ -123,12 +129,14 @@ function selectRecomputableHashes(
   base: SnapshotSummary,
   segments: readonly SegmentOutline[],
 ): readonly RecordedHash[] {
-  const { reached } = planReplay(base, Infinity, segments);
+  const { reached: reachedRevision } = planReplay(base, Infinity, segments);
   return segments
     .flatMap(({ hashes = [] }) => hashes)
     .filter(
       ({ revision, compactRevision }) =>
-        revision > base.revision && revision <= reached && compactRevision >= lowestCompactRevision(base),
+        revision > base.revision &&
+        revision <= reachedRevision &&
+        compactRevision >= lowestCompactRevision(base),
     )
     .sort((a, b) => a.revision - b.revision);
 }
@@ -177,11 +185,11 @@ async function compareHashes(
         ),
         signal,
       );
-      const differing = answers
+      const differingMembers = answers
         .filter(({ hash }, index) => hash !== computedHashes[index])
         .flatMap(({ members }) => members);
-      if (differing.length > 0) {
-        const reason = `the change log does not match the hash of etcd member ${differing.join(', ')} at revision ${revision}`;
+      if (differingMembers.length > 0) {
+        const reason = `the change log does not match the hash of etcd member ${differingMembers.join(', ')} at revision ${revision}`;
         return { status: 'mismatch', verifiedUpTo, reason };
       }
       verifiedUpTo = revision;
@@ -199,14 +207,14 @@ function createRowLogger(log: RowLog, visit: KeyRowVisitor | undefined): KeyRowV
     const key = rows.userKey(row) ?? NO_KEY;
     hasher.hash(key, 0, key.length);
     const { batch, index } = log.append();
-    const at = index * ROW_U32;
+    const u32Offset = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = columns.main[entry]!;
-    batch.u32[at + SUB] = columns.sub[entry]!;
-    batch.u32[at + LENGTH] = columns.length[entry]!;
-    batch.u32[at + CRC] = columns.crc[entry]!;
-    batch.u32[at + FLAGS] = columns.tombstone[entry]!;
-    batch.u32[at + KEY_LOW] = hasher.low;
-    batch.u32[at + KEY_HIGH] = hasher.high;
+    batch.u32[u32Offset + SUB] = columns.sub[entry]!;
+    batch.u32[u32Offset + LENGTH] = columns.length[entry]!;
+    batch.u32[u32Offset + CRC] = columns.crc[entry]!;
+    batch.u32[u32Offset + FLAGS] = columns.tombstone[entry]!;
+    batch.u32[u32Offset + KEY_LOW] = hasher.low;
+    batch.u32[u32Offset + KEY_HIGH] = hasher.high;
     visit?.(rows, row, chunk, columns, entry);
   };
 }

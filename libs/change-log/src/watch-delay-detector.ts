@@ -48,10 +48,10 @@ export class ContactMonitor {
 
   /** Returns a function that tells whether the watch has continued without a pause or a reconnection since this call. */
   watchInterruptions(): () => boolean {
-    const before = this.#interruptions;
+    const initialInterruptions = this.#interruptions;
     return () => {
       this.#detectContactLoss();
-      return this.#interruptions === before;
+      return this.#interruptions === initialInterruptions;
     };
   }
 

@@ -44,27 +44,32 @@ export async function* convertWatchEventsToRows(
   hasher: KeyHasher = createKeyHasher(),
 ): AsyncGenerator<WatchedRows, void, undefined> {
   const versions = new KeyVersions(hasher);
-  let next = from;
+  let nextRevision = from;
   for await (const { revision, events } of watched) {
-    const main = Number(revision);
-    let [after, before] = [revision - 1n, revision];
+    const mainRevision = Number(revision);
+    let [afterRevision, beforeRevision] = [revision - 1n, revision];
     if (events.length > 0) {
       // A revision that arrives twice was incomplete the first time.
-      if (revision < next) before = next;
-      else after = next - 1n;
-      next = revision + 1n;
+      if (revision < nextRevision) beforeRevision = nextRevision;
+      else afterRevision = nextRevision - 1n;
+      nextRevision = revision + 1n;
     }
     const rows = events.map(({ keyValue, isDelete }, sub) => {
-      const seenAt = versions.recordChange(keyValue, main);
+      const seenAt = versions.recordChange(keyValue, mainRevision);
       // If no revision lies between the two changes, the earlier one must be from another timeline, so the
       // gap includes it.
-      if (seenAt !== undefined && seenAt <= after) after = BigInt(Math.min(seenAt, main - 2));
+      if (seenAt !== undefined && seenAt <= afterRevision)
+        afterRevision = BigInt(Math.min(seenAt, mainRevision - 2));
       return {
-        key: encodeRowKey(main, sub, isDelete),
-        value: isDelete ? tombstoneValue(keyValue) : keyValue,
+        key: encodeRowKey(mainRevision, sub, isDelete),
+        value: isDelete ? buildTombstoneValue(keyValue) : keyValue,
       };
     });
-    yield { revision, rows, gap: before - after > 1n ? { after, before } : undefined };
+    yield {
+      revision,
+      rows,
+      gap: beforeRevision - afterRevision > 1n ? { after: afterRevision, before: beforeRevision } : undefined,
+    };
   }
 }
 
@@ -74,8 +79,8 @@ function encodeRowKey(main: number, sub: number, isDelete: boolean): Uint8Array 
 }
 
 /** A deletion event includes its revision, whereas the tombstone row holds only the user key. */
-function tombstoneValue(keyValue: Uint8Array): Uint8Array {
-  const place = { keyStart: 0, keyEnd: 0 };
-  findUserKey(keyValue, 0, keyValue.length, place);
-  return keyValue.subarray(0, place.keyEnd);
+function buildTombstoneValue(keyValue: Uint8Array): Uint8Array {
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
+  findUserKey(keyValue, 0, keyValue.length, keyBounds);
+  return keyValue.subarray(0, keyBounds.keyEnd);
 }

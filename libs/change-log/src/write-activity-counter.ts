@@ -26,17 +26,17 @@ function locateKey(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
   const text = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
     'latin1',
   );
-  const parsed = parseObjectKey(text, prefixes);
-  if (parsed?.name === undefined) return { kind: '' };
-  const { prefix, group, resource, name } = parsed;
+  const parsedKey = parseObjectKey(text, prefixes);
+  if (parsedKey?.name === undefined) return { kind: '' };
+  const { prefix, group, resource, name } = parsedKey;
   const kind = text.startsWith(`${group ?? ''}/`, prefix.length) ? `${group ?? ''}/${resource}` : resource;
   if (!KIND.test(kind)) return { kind: '' };
-  const namespace = kind === 'namespaces' ? name : parsed.namespace;
+  const namespace = kind === 'namespaces' ? name : parsedKey.namespace;
   return { kind, namespace: NAMESPACE.test(namespace ?? '') ? namespace : undefined };
 }
 
 /** Returns the Kubernetes resource of a key, or an empty string. @param prefixes the key prefixes of the API servers */
-export function resourceKind(key: Uint8Array, prefixes: readonly string[] = KNOWN_PREFIXES): string {
+export function getResourceKind(key: Uint8Array, prefixes: readonly string[] = KNOWN_PREFIXES): string {
   return locateKey(key, prefixes).kind;
 }
 

@@ -26,7 +26,7 @@ export type KlosetClient = Client<paths>;
 export function createClient({ url, key, fetch }: ClientOptions): KlosetClient {
   const client = createFetchClient<paths>({
     baseUrl: url,
-    headers: authorizationHeader(key),
+    headers: buildAuthorizationHeader(key),
     ...(fetch === undefined ? {} : { fetch }),
   });
   client.use({
@@ -39,7 +39,7 @@ export function createClient({ url, key, fetch }: ClientOptions): KlosetClient {
   return client;
 }
 
-export function authorizationHeader(key: string | undefined): Record<string, string> {
+export function buildAuthorizationHeader(key: string | undefined): Record<string, string> {
   return key === undefined ? {} : { authorization: `Bearer ${key}` };
 }
 
@@ -120,9 +120,9 @@ export async function* itemsOf<Item>(
 ): AsyncGenerator<Item, void, undefined> {
   let cursor: string | undefined;
   do {
-    const { items, next } = await bodyOf(page(cursor));
+    const { items, next: nextCursor } = await bodyOf(page(cursor));
     yield* items;
-    cursor = next;
+    cursor = nextCursor;
   } while (cursor !== undefined);
 }
 
@@ -152,8 +152,8 @@ export function limitResponseSize(answer: Response, maxBytes: number): Response 
       else controller.enqueue(part);
     },
   });
-  const bounded = new Response(answer.body.pipeThrough(counter), answer);
-  return Object.defineProperty(bounded, 'url', { value: answer.url });
+  const limitedResponse = new Response(answer.body.pipeThrough(counter), answer);
+  return Object.defineProperty(limitedResponse, 'url', { value: answer.url });
 }
 
 export function tooLargeError(answer: Pick<Response, 'status' | 'headers'>, maxBytes: number): ApiProblem {

@@ -1,7 +1,7 @@
 import { type components, type paths } from './api-types.ts';
 import {
   ApiProblem,
-  authorizationHeader,
+  buildAuthorizationHeader,
   limitResponseSize,
   type ClientOptions,
   MAX_MESSAGE_BYTES,
@@ -81,7 +81,7 @@ async function openEventStream(
   if (cluster !== undefined) query.set('cluster', cluster);
   const search = query.size === 0 ? '' : `?${query.toString()}`;
   const headers = {
-    ...authorizationHeader(key),
+    ...buildAuthorizationHeader(key),
     accept: 'text/event-stream',
     ...(after === undefined ? {} : { 'last-event-id': after }),
   };
@@ -109,13 +109,13 @@ function isAborted(signal: AbortSignal): boolean {
 async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   await new Promise<void>((resolve) => {
-    const end = (): void => {
+    const endWait = (): void => {
       clearTimeout(timer);
-      signal.removeEventListener('abort', end);
+      signal.removeEventListener('abort', endWait);
       resolve();
     };
-    const timer = setTimeout(end, ms);
-    signal.addEventListener('abort', end);
+    const timer = setTimeout(endWait, ms);
+    signal.addEventListener('abort', endWait);
   });
 }
 

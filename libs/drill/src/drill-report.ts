@@ -43,9 +43,9 @@ export async function readNewestReports<Type extends string>(
 ): Promise<Partial<Record<Type, Marker>>> {
   const newestFirst = ids.toSorted().reverse().slice(0, MAX_REPORTS_READ);
   const newestMarkers: Partial<Record<Type, Marker>> = {};
-  for (let at = 0; at < newestFirst.length; at += AT_ONCE) {
+  for (let offset = 0; offset < newestFirst.length; offset += AT_ONCE) {
     if (types.every((type) => newestMarkers[type] !== undefined)) break;
-    const batch = newestFirst.slice(at, at + AT_ONCE);
+    const batch = newestFirst.slice(offset, offset + AT_ONCE);
     for (const marker of (await readMarkers(cluster, 'report', batch)).values()) {
       const type = types.find((each) => each === marker['type']);
       if (type !== undefined && isWanted(marker)) newestMarkers[type] ??= marker;
@@ -73,8 +73,8 @@ export async function listDrillReports(
     .slice(0, MAX_REPORTS_READ);
   const reports = [];
   // Checks write reports too, so it is not known in advance how many must be read.
-  for (let at = 0; at < ids.length && reports.length < limit; at += AT_ONCE) {
-    for (const [id, report] of await readMarkers(cluster, 'report', ids.slice(at, at + AT_ONCE)))
+  for (let offset = 0; offset < ids.length && reports.length < limit; offset += AT_ONCE) {
+    for (const [id, report] of await readMarkers(cluster, 'report', ids.slice(offset, offset + AT_ONCE)))
       if (isDrillReport(report)) reports.push({ ...report, id });
   }
   return reports.sort((a, b) => (a.id < b.id ? 1 : -1)).slice(0, limit);

@@ -35,7 +35,7 @@ import {
   readAlarmsAndAuthState,
 } from '@etcd-kloset/restore';
 import {
-  comparableRevision,
+  getComparableRevision,
   verifyRestoredData,
   type ConfirmedBy,
   type EtcdAnswer,
@@ -110,7 +110,7 @@ export async function drillSnapshot(
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
   const { markers } = await listClusterObjects(cluster, signal);
-  const last = await readNewestReports(
+  const lastReports = await readNewestReports(
     cluster,
     markers.report,
     ['drill'],
@@ -132,8 +132,9 @@ export async function drillSnapshot(
     if (!isDrillFailure(reason)) throw reason;
     failure = reason;
   }
-  const before = last.drill !== undefined && isDrillReport(last.drill) ? last.drill : undefined;
-  const earlierCounts = warnIfKeysVanished(partialResult, before, warn);
+  const previousDrill =
+    lastReports.drill !== undefined && isDrillReport(lastReports.drill) ? lastReports.drill : undefined;
+  const earlierCounts = warnIfKeysVanished(partialResult, previousDrill, warn);
   const { restore, 'data-dir': dataDir, start } = partialResult.stages;
   const result = {
     snapshot: id,
@@ -217,13 +218,13 @@ async function runStages(
   partialResult.summary = summary;
   requireCompatibleEtcd(summary, tools);
   const readingMs = performance.now() - startedAt;
-  const bytes = databaseBytes(snapshot);
-  const place = await createDrillWorkspace(temporaryFolder, 2 * bytes + LOG_BYTES, warn, temporaryBytes);
+  const bytes = estimateDatabaseBytes(snapshot);
+  const workspace = await createDrillWorkspace(temporaryFolder, 2 * bytes + LOG_BYTES, warn, temporaryBytes);
   let etcd: ThrowawayEtcd | undefined;
   let rows: RestoredRows | undefined;
   try {
-    const file = path.join(place.folder, 'snapshot.db');
-    const dataDir = path.join(place.folder, 'data');
+    const file = path.join(workspace.folder, 'snapshot.db');
+    const dataDir = path.join(workspace.folder, 'data');
     const name = generateMemberName();
     await runTimedStage('restore', () => restoreToFile(snapshot, file, { ...options, bumpRevision: 0 }));
     partialResult.stages.restore! += Math.round(readingMs);
@@ -234,16 +235,16 @@ async function runStages(
       await rm(file);
     });
     const database = path.join(dataDir, 'member', 'snap', 'db');
-    rows = await readRestoredRows(database, place, snapshot, signal);
+    rows = await readRestoredRows(database, workspace, snapshot, signal);
     options.note?.(`starting etcd ${tools.etcd.version} on the restored data`);
     const { path: program } = tools.etcd;
     const runningEtcd = await runTimedStage('start', () =>
-      startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, place, signal }),
+      startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, place: workspace, signal }),
     );
     etcd = runningEtcd;
     await runTimedStage('compare', async () => {
       try {
-        partialResult.answer = await queryEtcdAtRevision(runningEtcd, comparableRevision(summary), id);
+        partialResult.answer = await queryEtcdAtRevision(runningEtcd, getComparableRevision(summary), id);
       } catch (error) {
         throw await runningEtcd.whyFailed(error);
       }
@@ -253,7 +254,7 @@ async function runStages(
     await verifyChangeLogAfter(resolvedSnapshot, partialResult, signal);
     if (probe !== undefined)
       await runTimedStage('probe', () =>
-        runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), place, signal),
+        runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), workspace, signal),
       );
     if (partialResult.confirmedBy === undefined && probe === undefined)
       throw unverifiableOpaqueSnapshotError(id);
@@ -261,7 +262,7 @@ async function runStages(
   } finally {
     rows?.close();
     await etcd?.stop();
-    await place.remove();
+    await workspace.remove();
   }
 }
 
@@ -303,7 +304,7 @@ const HISTORY_BYTES = 256 * 1024 * 1024;
  * etcd compacted rows of the change log, the result is a guess of at most twice the snapshot plus
  * `HISTORY_BYTES`.
  */
-function databaseBytes(snapshot: OpenedSnapshot): number {
+function estimateDatabaseBytes(snapshot: OpenedSnapshot): number {
   const { summary, map, original = snapshot } = snapshot;
   if (summary.encoding === 'opaque') return summary.stream.bytes;
   const snapshotBytes = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -395,17 +396,17 @@ function warnIfKeysVanished(
   last: DrillReport | undefined,
   warn: (sentence: string) => void,
 ): DrillReport['before'] {
-  const before = last?.before ?? { snapshot: last?.snapshot ?? '', keys: last?.keys ?? 0 };
+  const baseline = last?.before ?? { snapshot: last?.snapshot ?? '', keys: last?.keys ?? 0 };
   if (answer === undefined) return last?.before;
-  if (answer.keys * 2 >= before.keys) {
+  if (answer.keys * 2 >= baseline.keys) {
     if (answer.keys === 0) warn('the snapshot has no keys: check whether the cluster should be empty');
     return undefined;
   }
   warn(
-    `the snapshot has ${answer.keys} keys, but an earlier snapshot that passed a drill, ${before.snapshot}, had ${before.keys}: ` +
+    `the snapshot has ${answer.keys} keys, but an earlier snapshot that passed a drill, ${baseline.snapshot}, had ${baseline.keys}: ` +
       'check whether that many were deleted on purpose',
   );
-  return before;
+  return baseline;
 }
 
 function unverifiableOpaqueSnapshotError(id: string): SnapshotOperationError {

@@ -15,10 +15,10 @@ export function encryptOutput({ ring, id: cluster }: Cluster, output: string): s
 
 /** @throws KlosetStoreError `key.needs-owner`, `object.malformed`, `seal.does-not-open` */
 export function decryptOutput({ ring, id: cluster }: Cluster, encrypted: string): string {
-  const privateKey = (epoch: number): Uint8Array => ring.dataPrivateKey(epoch);
+  const getPrivateKey = (epoch: number): Uint8Array => ring.dataPrivateKey(epoch);
   const chunk = openChunk(
     Buffer.from(encrypted, 'base64'),
-    privateKey,
+    getPrivateKey,
     { store: ring.store, cluster },
     'the output of a drill',
   );

@@ -55,14 +55,14 @@ export async function runProbe(
     });
   }
   const stopController = new AbortController();
-  const stop = (): void => {
+  const stopProbe = (): void => {
     stopController.abort();
     signalGroup('SIGTERM');
     setTimeout(() => signalGroup('SIGKILL'), GRACE_MS).unref();
   };
-  const timer = setTimeout(stop, timeoutMs);
-  signal?.addEventListener('abort', stop, { once: true });
-  const closed = once(child, 'close').catch(() => undefined);
+  const timer = setTimeout(stopProbe, timeoutMs);
+  signal?.addEventListener('abort', stopProbe, { once: true });
+  const closePromise = once(child, 'close').catch(() => undefined);
   const failure = await new Promise<string | undefined>((resolve) => {
     child.once('error', ({ message }) => resolve(`cannot be run (${message})`));
     child.once('exit', (code, exitSignal) => {
@@ -71,10 +71,10 @@ export async function runProbe(
     });
   });
   clearTimeout(timer);
-  signal?.removeEventListener('abort', stop);
+  signal?.removeEventListener('abort', stopProbe);
   // Kill any processes that the probe left running.
   signalGroup('SIGKILL');
-  await Promise.race([closed, sleep(GRACE_MS, undefined, { ref: false })]);
+  await Promise.race([closePromise, sleep(GRACE_MS, undefined, { ref: false })]);
   if (group !== undefined) place.forget(group);
   signal?.throwIfAborted();
   const isStopped = stopController.signal.aborted;

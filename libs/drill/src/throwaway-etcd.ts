@@ -50,25 +50,25 @@ export function generateMemberName(): string {
  * @throws SnapshotOperationError `drill.etcd-failed` or `drill.no-space` with etcd's last error; the signal's reason
  */
 export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<ThrowawayEtcd> {
-  for (let left = PORTS - 1; ; left--) {
+  for (let attemptsLeft = PORTS - 1; ; attemptsLeft--) {
     const port = await findFreePort();
-    const running = spawnEtcd(options, port);
+    const etcdProcess = spawnEtcd(options, port);
     try {
-      const reader = await waitUntilServing(running, options);
+      const reader = await waitUntilServing(etcdProcess, options);
       return {
         reader,
-        endpoint: running.endpoint,
+        endpoint: etcdProcess.endpoint,
         async whyFailed(error) {
           if (!(error instanceof EtcdError)) return error;
-          await Promise.race([sleep(END_MS), running.ended]);
-          return exitError(running, options) ?? error;
+          await Promise.race([sleep(END_MS), etcdProcess.ended]);
+          return exitError(etcdProcess, options) ?? error;
         },
-        stop: () => stopEtcd(running, reader),
+        stop: () => stopEtcd(etcdProcess, reader),
       };
     } catch (error) {
-      await stopEtcd(running);
+      await stopEtcd(etcdProcess);
       options.signal?.throwIfAborted();
-      if (left === 0 || !running.readStderr().includes('address already in use')) throw error;
+      if (attemptsLeft === 0 || !etcdProcess.readStderr().includes('address already in use')) throw error;
     }
   }
 }
@@ -87,14 +87,14 @@ function spawnEtcd(
   port: number,
 ): Running {
   const endpoint = `http://127.0.0.1:${port}`;
-  const nobody = 'http://127.0.0.1:0';
+  const unusedUrl = 'http://127.0.0.1:0';
   const child = spawn(
     program,
     [
       ...['--name', name, '--data-dir', dataDir, '--logger=zap', '--log-level=warn'],
       ...['--listen-client-urls', endpoint, '--advertise-client-urls', endpoint],
-      ...['--listen-peer-urls', nobody, '--initial-advertise-peer-urls', nobody],
-      ...['--initial-cluster', `${name}=${nobody}`],
+      ...['--listen-peer-urls', unusedUrl, '--initial-advertise-peer-urls', unusedUrl],
+      ...['--initial-cluster', `${name}=${unusedUrl}`],
       // Leave room in the quota, because a probe may write.
       `--quota-backend-bytes=${2 * databaseBytes + 2 * GIB}`,
     ],
@@ -107,7 +107,7 @@ function spawnEtcd(
   });
   const { pid } = child;
   if (pid !== undefined) place.watch(pid);
-  const ended = new Promise<void>((resolve) => {
+  const exitPromise = new Promise<void>((resolve) => {
     const recordExit = (how: string): void => {
       end ??= how;
       if (pid !== undefined) place.forget(pid);
@@ -118,34 +118,39 @@ function spawnEtcd(
       recordExit(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
     );
   });
-  return { child, endpoint, ended, end: () => end, readStderr: () => stderrText };
+  return { child, endpoint, ended: exitPromise, end: () => end, readStderr: () => stderrText };
 }
 
 function exitError(
   { end, readStderr }: Running,
   { program }: ThrowawayOptions,
 ): SnapshotOperationError | undefined {
-  const how = end();
-  return how === undefined
+  const exitReason = end();
+  return exitReason === undefined
     ? undefined
-    : etcdFailedError(`${program} ${how} on the restored data`, extractLastError(readStderr()));
+    : etcdFailedError(`${program} ${exitReason} on the restored data`, extractLastError(readStderr()));
 }
 
 async function waitUntilServing(running: Running, options: ThrowawayOptions): Promise<EtcdReader> {
   const { program, name, signal } = options;
   let lastError: EtcdError;
-  const fail = (): never => {
+  const throwStartError = (): never => {
     throw etcdFailedError(`${program} does not serve the restored data`, lastError.message);
   };
-  const connect = async (): Promise<EtcdReader | undefined> => {
+  const attemptConnection = async (): Promise<EtcdReader | undefined> => {
     const end = exitError(running, options);
     if (end !== undefined) throw end;
-    const found = await tryConnect(running.endpoint, name, signal);
-    if (!(found instanceof EtcdError)) return found;
-    lastError = found;
-    return AUTH_ERROR_CODES.has(found.code) ? fail() : undefined;
+    const connection = await tryConnect(running.endpoint, name, signal);
+    if (!(connection instanceof EtcdError)) return connection;
+    lastError = connection;
+    return AUTH_ERROR_CODES.has(connection.code) ? throwStartError() : undefined;
   };
-  return pollUntil(connect, { intervalMs: POLL_MS, timeoutMs: START_LIMIT_MS, onTimeout: fail, signal });
+  return pollUntil(attemptConnection, {
+    intervalMs: POLL_MS,
+    timeoutMs: START_LIMIT_MS,
+    onTimeout: throwStartError,
+    signal,
+  });
 }
 
 /** Authentication errors, which further waiting cannot resolve. */

@@ -46,7 +46,7 @@ export type ConfirmedBy = 'members' | 'rows';
 type Facts = Pick<SnapshotSummary, 'id' | 'encoding' | 'revision' | 'hashKV' | 'proof'>;
 
 /** The revision at which etcd's answer can be compared. Undefined means etcd's current revision. */
-export function comparableRevision({ encoding, revision, hashKV }: Facts): number | undefined {
+export function getComparableRevision({ encoding, revision, hashKV }: Facts): number | undefined {
   // An etcd that was never written to is at revision 1.
   return encoding === 'rows' ? Math.max(1, revision) : hashKV.find(({ source }) => source)?.revision;
 }
@@ -153,8 +153,8 @@ export async function disableAuthAndReadRows(
       const name = Buffer.from(bucket.name).toString('latin1');
       if (name === 'key') rows = await readRows(bucket, folder, signal);
       if (name !== 'auth') continue;
-      const at = findValueOffset(bucket, 'authEnabled');
-      if (at !== undefined) await handle.write(OFF, 0, OFF.length, at);
+      const valueOffset = findValueOffset(bucket, 'authEnabled');
+      if (valueOffset !== undefined) await handle.write(OFF, 0, OFF.length, valueOffset);
     }
     return rows;
   } finally {
@@ -187,27 +187,27 @@ async function readRows(
   const log = new RowLog({ openSpill: () => openPrivateFile(folder) });
   const hasher = createKeyHasher();
   const yieldIfDue = createEventLoopYielder(signal);
-  const at = { keyStart: 0, keyEnd: 0 };
-  let nameless = 0;
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
+  let keylessRowCount = 0;
   try {
     for (const { key, value } of bucket.rows()) {
-      const isRow = isRevisionKey(key, 0, key.length) && findUserKey(value, 0, value.length, at);
+      const isRow = isRevisionKey(key, 0, key.length) && findUserKey(value, 0, value.length, keyBounds);
       if (!isRow) {
         log.close();
         return undefined;
       }
       // A revision bump leaves a row without a key, which clients do not see.
-      if (at.keyEnd === at.keyStart) nameless = 1;
-      hasher.hash(value, at.keyStart, at.keyEnd);
+      if (keyBounds.keyEnd === keyBounds.keyStart) keylessRowCount = 1;
+      hasher.hash(value, keyBounds.keyStart, keyBounds.keyEnd);
       const { batch, index } = log.append();
-      const u = index * ROW_U32;
+      const u32Offset = index * ROW_U32;
       batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
-      batch.u32[u + SUB] = readSubRevision(key, 0);
-      batch.u32[u + LENGTH] = key.length + value.length;
-      batch.u32[u + CRC] = crc32c(value, crc32c(key));
-      batch.u32[u + FLAGS] = key.length === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
-      batch.u32[u + KEY_LOW] = hasher.low;
-      batch.u32[u + KEY_HIGH] = hasher.high;
+      batch.u32[u32Offset + SUB] = readSubRevision(key, 0);
+      batch.u32[u32Offset + LENGTH] = key.length + value.length;
+      batch.u32[u32Offset + CRC] = crc32c(value, crc32c(key));
+      batch.u32[u32Offset + FLAGS] = key.length === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
+      batch.u32[u32Offset + KEY_LOW] = hasher.low;
+      batch.u32[u32Offset + KEY_HIGH] = hasher.high;
       const pause = yieldIfDue();
       if (pause !== undefined) await pause;
     }
@@ -221,7 +221,7 @@ async function readRows(
     hashes: (revision, compactRevisions) =>
       runWithYields(hashKVInSteps(rows, revision, compactRevisions), signal),
     keys: async (revision) =>
-      (await runWithYields(findNewestLiveRows(rows, revision), signal)).count - nameless,
+      (await runWithYields(findNewestLiveRows(rows, revision), signal)).count - keylessRowCount,
     close: () => log.close(),
   };
 }

@@ -99,10 +99,10 @@ async function requireFreeSpace(folder: string, neededBytes: number, maxBytes: n
   const { bavail, bsize } = await statfs(folder);
   const availableBytes = Math.min(bavail * bsize, maxBytes);
   if (availableBytes >= neededBytes) return;
-  const inMegabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6).toLocaleString('en')} MB`;
+  const formatMegabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6).toLocaleString('en')} MB`;
   throw new SnapshotOperationError(
     'drill.no-space',
-    `${folder} has ${inMegabytes(availableBytes)} left, but the drill needs ${inMegabytes(neededBytes)}`,
+    `${folder} has ${formatMegabytes(availableBytes)} left, but the drill needs ${formatMegabytes(neededBytes)}`,
     {
       advice:
         'Choose a folder on a larger disk with --temp-dir. For a service, raise limits.spoolBytes (spoolSize in the chart).',

@@ -8,11 +8,13 @@ import { isKlosetError } from './kloset-error.ts';
 export function describeError(error: unknown): string {
   const parts: string[] = [];
   for (
-    let at: unknown = error;
-    at !== undefined && parts.length < 5;
-    at = at instanceof Error ? at.cause : undefined
+    let currentError: unknown = error;
+    currentError !== undefined && parts.length < 5;
+    currentError = currentError instanceof Error ? currentError.cause : undefined
   ) {
-    const text = simplifyMessage(at instanceof Error ? at.message : JSON.stringify(at));
+    const text = simplifyMessage(
+      currentError instanceof Error ? currentError.message : JSON.stringify(currentError),
+    );
     removeRepeatedCode(parts, text);
     if (!parts.some((part) => part.includes(text))) parts.push(text);
   }
@@ -46,8 +48,8 @@ function simplifyMessage(message: string): string {
  * same code.
  */
 function removeRepeatedCode(parts: string[], next: string): void {
-  const last = parts.at(-1);
+  const lastPart = parts.at(-1);
   const code = /^([A-Z][A-Z0-9]+): /.exec(next)?.[1];
-  if (last === undefined || code === undefined) return;
-  parts[parts.length - 1] = last.replace(new RegExp(` \\(${code}\\)(?=\\.?$)`), '');
+  if (lastPart === undefined || code === undefined) return;
+  parts[parts.length - 1] = lastPart.replace(new RegExp(` \\(${code}\\)(?=\\.?$)`), '');
 }

@@ -2,14 +2,14 @@
 export function suggestClosestName(givenName: string, knownNames: readonly string[]): string | undefined {
   const lowerCaseName = givenName.toLowerCase();
   // A prefix match comes first, for example `password` for `passwordFile`.
-  const longer = knownNames.filter(
+  const longerNames = knownNames.filter(
     (name) => lowerCaseName.length > 2 && name.toLowerCase().startsWith(lowerCaseName),
   );
-  if (longer.length > 0) return longer[0];
+  if (longerNames.length > 0) return longerNames[0];
   const maxEdits = Math.max(1, Math.floor(givenName.length / 3));
   let closestMatch: { readonly name: string; readonly edits: number } | undefined;
   for (const name of knownNames) {
-    const edits = editDistance(lowerCaseName, name.toLowerCase());
+    const edits = computeEditDistance(lowerCaseName, name.toLowerCase());
     if (edits <= maxEdits && (closestMatch === undefined || edits < closestMatch.edits))
       closestMatch = { name, edits };
   }
@@ -20,7 +20,7 @@ export function suggestClosestName(givenName: string, knownNames: readonly strin
  * Counts the insertions, deletions, substitutions and swaps of adjacent letters that turn one string into the
  * other.
  */
-function editDistance(first: string, second: string): number {
+function computeEditDistance(first: string, second: string): number {
   const rows: number[][] = [Array.from({ length: second.length + 1 }, (_, index) => index)];
   for (let i = 1; i <= first.length; i += 1) {
     const row = [i];

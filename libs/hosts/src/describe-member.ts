@@ -38,9 +38,9 @@ export async function describeMember(
   const isSet = (flag: string): boolean => start.settings.has(flag);
   const resolveSettingPath = (flag: string, value: string | undefined): string | undefined => {
     if (value === undefined) return undefined;
-    const place = start.onHost(value);
+    const hostPath = start.onHost(value);
     try {
-      if (place !== undefined) return resolveHostPath(files, place).onHost;
+      if (hostPath !== undefined) return resolveHostPath(files, hostPath).onHost;
     } catch {
       // The path has a symbolic link loop.
     }
@@ -57,12 +57,12 @@ export async function describeMember(
   const dataDir = resolveSettingPath('data-dir', readRequiredSetting('data-dir') ?? ownFolder);
   const listen =
     readKnownSetting('listen-client-urls') ?? (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
-  const missing: FoundHost['missing'][number][] = [];
-  if (name === undefined) missing.push('name');
-  if (peerUrls.length === 0) missing.push('peerUrls');
-  if (dataDir === undefined) missing.push('dataDir');
+  const missingFiles: FoundHost['missing'][number][] = [];
+  if (name === undefined) missingFiles.push('name');
+  if (peerUrls.length === 0) missingFiles.push('peerUrls');
+  if (dataDir === undefined) missingFiles.push('dataDir');
   return {
-    missing,
+    missing: missingFiles,
     warnings,
     member: {
       kind: start.kind,
@@ -70,11 +70,11 @@ export async function describeMember(
       name,
       peerUrls,
       token: readKnownSetting('initial-cluster-token'),
-      clientUrls: clientUrls(listen, readKnownSetting('advertise-client-urls')),
+      clientUrls: listClientUrls(listen, readKnownSetting('advertise-client-urls')),
       tls: await findUsableTls(files, [
         ...start.clientTls,
         ...(apiServer?.clientTls ?? []),
-        ...memberTls(start),
+        ...readMemberTls(start),
       ]),
       dataDir,
       walDir: resolveSettingPath('wal-dir', readKnownSetting('wal-dir')),
@@ -103,15 +103,15 @@ function listPeerFlags({ settings, onHost }: EtcdStart): string[] {
 }
 
 /** Returns the member's server certificate. It is usually valid as a client certificate too. */
-function memberTls({ settings, onHost }: EtcdStart): HostTls[] {
-  const settingHostPath = (flag: string): string | undefined => {
+function readMemberTls({ settings, onHost }: EtcdStart): HostTls[] {
+  const getSettingHostPath = (flag: string): string | undefined => {
     const value = settings.get(flag);
     return value === undefined || isUnresolved(value) ? undefined : onHost(path.posix.normalize(value));
   };
   return tlsFilesIfComplete(
-    settingHostPath('trusted-ca-file'),
-    settingHostPath('cert-file'),
-    settingHostPath('key-file'),
+    getSettingHostPath('trusted-ca-file'),
+    getSettingHostPath('cert-file'),
+    getSettingHostPath('key-file'),
   );
 }
 
@@ -124,12 +124,15 @@ const WILDCARD_ADDRESSES = [
 const LOOPBACK = /^https?:\/\/(127\.|localhost[:/]|\[::1\])/;
 
 /** Lists the URLs at which a client on this host reaches the member, loopback first. */
-function clientUrls(listen: string | undefined, advertised: string | undefined): string[] {
+function listClientUrls(listen: string | undefined, advertised: string | undefined): string[] {
   const urls = [...splitUrls(listen), ...splitUrls(advertised)].map((url) =>
     WILDCARD_ADDRESSES.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), url),
   );
-  const unique = [...new Set(urls)];
-  return [...unique.filter((url) => LOOPBACK.test(url)), ...unique.filter((url) => !LOOPBACK.test(url))];
+  const uniqueUrls = [...new Set(urls)];
+  return [
+    ...uniqueUrls.filter((url) => LOOPBACK.test(url)),
+    ...uniqueUrls.filter((url) => !LOOPBACK.test(url)),
+  ];
 }
 
 /** Splits comma-separated URLs, and omits those that are only known at run time. */

@@ -24,22 +24,29 @@ export interface GivenHost {
  * parsed
  */
 export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = {}): Promise<FoundHost> {
-  const { used, unused, apiServer, kubeletFolder, problems, ...host } = await scanHost(files);
+  const {
+    used: usedStarts,
+    unused: unusedStarts,
+    apiServer,
+    kubeletFolder,
+    problems,
+    ...host
+  } = await scanHost(files);
   const searchedPaths = [...host.looked];
   const warnings: string[] = [];
   const isWanted = ({ kind }: EtcdStart): boolean => givenHost.kind === undefined || givenHost.kind === kind;
 
-  let starts = used.filter(isWanted);
-  if (starts.length === 0) {
-    starts = (await findMovedEtcdPods(files, kubeletFolder, searchedPaths)).filter(isWanted);
-    const movedManifest = starts[0]?.configuredIn;
+  let etcdStarts = usedStarts.filter(isWanted);
+  if (etcdStarts.length === 0) {
+    etcdStarts = (await findMovedEtcdPods(files, kubeletFolder, searchedPaths)).filter(isWanted);
+    const movedManifest = etcdStarts[0]?.configuredIn;
     if (movedManifest !== undefined) {
       warnings.push(`etcd's manifest is at ${movedManifest}, outside the kubelet's folder ${kubeletFolder}.`);
     }
   }
-  if (starts.length === 0) starts = unused.filter(isWanted);
+  if (etcdStarts.length === 0) etcdStarts = unusedStarts.filter(isWanted);
 
-  const start = chooseMemberStart(starts, givenHost.member);
+  const start = chooseMemberStart(etcdStarts, givenHost.member);
   if (start === undefined) {
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
     if (problems.length > 0) throw problems[0]!;
@@ -99,7 +106,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const etcdPods = [
     ...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? []),
   ];
-  const unused: EtcdStart[] = [];
+  const unusedStarts: EtcdStart[] = [];
   const searchedPaths = [folder];
 
   for (const kind of ['k3s', 'rke2'] as const) {
@@ -115,11 +122,11 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   searchedPaths.push(...UNIT_FOLDERS);
   for (const { start, isEnabled } of services) {
     const isUsed = isEnabled || (await hasMemberDataFolder(files, start));
-    (isUsed ? etcdPods : unused).push({ ...start, manifests: listEtcdClientManifests(manifests) });
+    (isUsed ? etcdPods : unusedStarts).push({ ...start, manifests: listEtcdClientManifests(manifests) });
   }
   return {
     used: etcdPods,
-    unused,
+    unused: unusedStarts,
     apiServer: (await findApiServerPod(files, manifests, problems)) ?? apiServer,
     kubeletFolder: folder,
     looked: searchedPaths,

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { runAndCollectHostError } from './errors.ts';
-import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';
+import { readEffectiveSettings, readEtcdctlTls, type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
 import { type HostKind, type HostTls } from './host-member.ts';
 import { findEtcdCommand } from './find-etcd-command.ts';
@@ -25,13 +25,13 @@ export async function findEtcdPods(
   kind?: HostKind,
 ): Promise<EtcdStart[]> {
   const users = listEtcdClientManifests(manifests);
-  const starts: EtcdStart[] = [];
+  const etcdStarts: EtcdStart[] = [];
   for (const { file, pods } of manifests) {
     for (const pod of pods) {
       for (const container of pod.containers) {
         const start = await parseEtcdContainer(files, container);
         if (start === undefined) continue;
-        starts.push({
+        etcdStarts.push({
           ...start,
           kind: kind ?? detectHostKind(pod),
           configuredIn: file,
@@ -40,7 +40,7 @@ export async function findEtcdPods(
       }
     }
   }
-  return mergeManifestCopies(starts);
+  return mergeManifestCopies(etcdStarts);
 }
 
 /**
@@ -77,13 +77,13 @@ async function parseEtcdContainer(
   const command = findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables);
   if (command === undefined) return undefined;
   return {
-    settings: await effectiveSettings(files, command, container.onHost),
+    settings: await readEffectiveSettings(files, command, container.onHost),
     onHost: container.onHost,
     runAs: container.runAs,
-    version: imageVersion(container.image),
+    version: parseImageVersion(container.image),
     image: container.image,
     unit: undefined,
-    clientTls: [KUBEADM_CLIENT, ...etcdctlTls(container.variables, container.onHost)],
+    clientTls: [KUBEADM_CLIENT, ...readEtcdctlTls(container.variables, container.onHost)],
   };
 }
 
@@ -106,15 +106,17 @@ export async function findMovedEtcdPods(
   kubeletFolder: string,
   searchedPaths: string[],
 ): Promise<EtcdStart[]> {
-  for (const place of [...MOVED_MANIFEST_FOLDERS, KUBEADM_BACKUP_FOLDER]) {
-    searchedPaths.push(place);
-    const names = await tryListFolder(files, place);
+  for (const candidateFolder of [...MOVED_MANIFEST_FOLDERS, KUBEADM_BACKUP_FOLDER]) {
+    searchedPaths.push(candidateFolder);
+    const names = await tryListFolder(files, candidateFolder);
     // The names of kubeadm's folders end in a date, so reversing them puts the newest first.
-    const childPaths = place.startsWith('/etc/') ? names.map((name) => `${place}/${name}`).reverse() : [];
-    for (const folder of [place, ...childPaths]) {
+    const childPaths = candidateFolder.startsWith('/etc/')
+      ? names.map((name) => `${candidateFolder}/${name}`).reverse()
+      : [];
+    for (const folder of [candidateFolder, ...childPaths]) {
       if (folder === kubeletFolder) continue;
-      const starts = await findEtcdPods(files, await readMovedManifests(files, folder));
-      if (starts.length > 0) return starts;
+      const etcdStarts = await findEtcdPods(files, await readMovedManifests(files, folder));
+      if (etcdStarts.length > 0) return etcdStarts;
     }
   }
   return [];
@@ -147,6 +149,6 @@ async function isTrustedFile(files: HostFiles, file: string): Promise<boolean> {
 }
 
 /** Parses the version in an image tag, such as 3.5.16 in `…/etcd:3.5.16-0`. A digest has no version. */
-export function imageVersion(image: string): string | undefined {
+export function parseImageVersion(image: string): string | undefined {
   return /:v?(\d+\.\d+\.\d+)(?:[-_][\w.-]+)?(?:@.*)?$/.exec(image)?.[1];
 }

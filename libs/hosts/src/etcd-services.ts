@@ -2,9 +2,9 @@ import path from 'node:path';
 import { type ApiServer, describeApiServer } from './kube-apiserver-settings.ts';
 import { parseContainerRun } from './parse-docker-run.ts';
 import { runAndCollectHostError, type HostError } from './errors.ts';
-import { imageVersion } from './etcd-pods.ts';
-import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';
-import { installedVersion } from './etcd-tools.ts';
+import { parseImageVersion } from './etcd-pods.ts';
+import { readEffectiveSettings, readEtcdctlTls, type EtcdStart } from './etcd-settings.ts';
+import { readInstalledVersion } from './etcd-tools.ts';
 import { type HostFiles } from './host-files.ts';
 import { parseGoFlags, findCommand, findEtcdCommand } from './find-etcd-command.ts';
 import { resolveCommandLine } from './static-pods.ts';
@@ -54,13 +54,13 @@ async function parseEtcdService(
   return {
     kind: 'systemd',
     configuredIn: unit.file,
-    settings: await effectiveSettings(files, command, toHostPath),
+    settings: await readEffectiveSettings(files, command, toHostPath),
     onHost: toHostPath,
     runAs: await lookUpAccount(files, service.user, service.group),
-    version: (await installedVersion(files, command.program)) ?? readImageTagVersion(service),
+    version: (await readInstalledVersion(files, command.program)) ?? readImageTagVersion(service),
     manifests: [],
     unit: unit.name,
-    clientTls: etcdctlTls(service.variables, toHostPath),
+    clientTls: readEtcdctlTls(service.variables, toHostPath),
   };
 }
 
@@ -73,22 +73,24 @@ async function findContainerStart(
   for (const words of service.commands) {
     const container = await parseContainerRun(files, words, service.variables);
     if (container === undefined) continue;
-    const started = resolveCommandLine(container, 'etcd');
+    const startCommand = resolveCommandLine(container, 'etcd');
     // Flags alone are for the entry point of some other image.
     const command =
-      started[0]?.startsWith('-') === true ? undefined : findEtcdCommand(started, container.variables);
+      startCommand[0]?.startsWith('-') === true
+        ? undefined
+        : findEtcdCommand(startCommand, container.variables);
     if (command === undefined) continue;
     const { onHost, runAs, image, variables } = container;
     return {
       kind: 'systemd',
       configuredIn: unit.file,
-      settings: await effectiveSettings(files, command, onHost),
+      settings: await readEffectiveSettings(files, command, onHost),
       onHost,
       runAs,
-      version: imageVersion(image),
+      version: parseImageVersion(image),
       manifests: [],
       unit: unit.name,
-      clientTls: etcdctlTls(variables, onHost),
+      clientTls: readEtcdctlTls(variables, onHost),
     };
   }
   return undefined;
@@ -96,5 +98,5 @@ async function findContainerStart(
 
 /** Flatcar gives the image's version in `ETCD_IMAGE_TAG`. */
 function readImageTagVersion({ variables }: Service): string | undefined {
-  return imageVersion(`etcd:${variables.get('ETCD_IMAGE_TAG') ?? ''}`);
+  return parseImageVersion(`etcd:${variables.get('ETCD_IMAGE_TAG') ?? ''}`);
 }

@@ -35,7 +35,7 @@ export interface EtcdStart {
  * Returns the settings that etcd would use. With `--config-file` or its variable, only that file counts. If
  * the file is missing, only its name is returned.
  */
-export async function effectiveSettings(
+export async function readEffectiveSettings(
   files: HostFiles,
   command: StartedCommand,
   onHost: EtcdStart['onHost'],
@@ -43,10 +43,10 @@ export async function effectiveSettings(
   const settings = parseCommandSettings(command);
   const file = settings.get('config-file');
   if (file === undefined) return settings;
-  const place = onHost(file);
-  const text = place === undefined ? undefined : await readHostText(files, place);
-  if (place === undefined || text === undefined) return new Map([['config-file', file]]);
-  return new Map([...parseConfigFile(text, place), ['config-file', place]]);
+  const hostPath = onHost(file);
+  const text = hostPath === undefined ? undefined : await readHostText(files, hostPath);
+  if (hostPath === undefined || text === undefined) return new Map([['config-file', file]]);
+  return new Map([...parseConfigFile(text, hostPath), ['config-file', hostPath]]);
 }
 
 /**
@@ -72,13 +72,13 @@ export function parseConfigFile(text: string, file: string): EtcdSettings {
       context: { path: file },
     });
   }
-  const ofPeers = Object.entries(
+  const peerTlsSettings = Object.entries(
     (getField(value, 'peer-transport-security') ?? {}) as Record<string, unknown>,
   );
   const settings = {
     ...value,
     ...(getField(value, 'client-transport-security') as object | undefined),
-    ...Object.fromEntries(ofPeers.map(([key, each]) => [`peer-${key}`, each])),
+    ...Object.fromEntries(peerTlsSettings.map(([key, each]) => [`peer-${key}`, each])),
   };
   return new Map(
     Object.entries(settings).flatMap(([key, each]) => {
@@ -91,14 +91,14 @@ export function parseConfigFile(text: string, file: string): EtcdSettings {
 /**
  * Returns the client certificate in the `ETCDCTL_*` variables, which some installers set beside etcd's own.
  */
-export function etcdctlTls(variables: Variables, onHost: EtcdStart['onHost']): HostTls[] {
-  const variableHostPath = (name: string): string | undefined => {
+export function readEtcdctlTls(variables: Variables, onHost: EtcdStart['onHost']): HostTls[] {
+  const getVariableHostPath = (name: string): string | undefined => {
     const file = variables.get(name);
     return file === undefined ? undefined : onHost(file);
   };
   return tlsFilesIfComplete(
-    variableHostPath('ETCDCTL_CACERT'),
-    variableHostPath('ETCDCTL_CERT'),
-    variableHostPath('ETCDCTL_KEY'),
+    getVariableHostPath('ETCDCTL_CACERT'),
+    getVariableHostPath('ETCDCTL_CERT'),
+    getVariableHostPath('ETCDCTL_KEY'),
   );
 }

@@ -51,7 +51,7 @@ export async function findTools(files: HostFiles, dataDir: string | undefined): 
   await searchFolders(files.root, [...listPathFolders(files), ...IMAGE_FOLDERS, ...HOST_FOLDERS], 'host');
   const containerRoots = dataDir === undefined ? [] : await findMemberContainerRoots(files, dataDir);
   for (const root of containerRoots) await searchFolders(root, IMAGE_FOLDERS, 'container');
-  for (const root of await imageLayers(files)) await searchFolders(root, IMAGE_FOLDERS, 'image');
+  for (const root of await listImageLayers(files)) await searchFolders(root, IMAGE_FOLDERS, 'image');
   return [...tools.values()].sort(
     (a, b) =>
       PROGRAMS.indexOf(a.program) - PROGRAMS.indexOf(b.program) ||
@@ -78,7 +78,7 @@ const LAYERS = [
 ] as const;
 
 /** Lists the roots of all unpacked image layers, as paths of this process. */
-async function imageLayers(files: HostFiles): Promise<string[]> {
+async function listImageLayers(files: HostFiles): Promise<string[]> {
   const roots: string[] = [];
   for (const [folder, innerPath] of LAYERS) {
     const names = await listHostFolder(files, folder).catch(() => []);
@@ -99,10 +99,13 @@ async function findMemberContainerRoots(files: HostFiles, dataDir: string): Prom
   if (database === undefined) return [];
   const seenRoots = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
   const roots: string[] = [];
-  for (const each of await listProcesses(files)) {
-    if ((await readProcessName(each)) !== 'etcd' || !(await hasAnyFileOpen(each, new Set([database]))))
+  for (const hostProcess of await listProcesses(files)) {
+    if (
+      (await readProcessName(hostProcess)) !== 'etcd' ||
+      !(await hasAnyFileOpen(hostProcess, new Set([database])))
+    )
       continue;
-    const root = path.join(each.folder, 'root');
+    const root = path.join(hostProcess.folder, 'root');
     const rootIdentity = await readFileIdentity(root);
     if (!seenRoots.has(rootIdentity)) roots.push(root);
     seenRoots.add(rootIdentity);
@@ -135,12 +138,12 @@ function listFolderSync(files: HostFiles, folder: string): string[] {
 const FOLDERS = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 
 /** Returns the version of an installed etcd. A wrapper script is never run. */
-export async function installedVersion(files: HostFiles, program: string): Promise<string | undefined> {
-  const places = program.startsWith('/')
+export async function readInstalledVersion(files: HostFiles, program: string): Promise<string | undefined> {
+  const candidatePaths = program.startsWith('/')
     ? [program]
     : FOLDERS.map((folder) => path.posix.join(folder, program));
-  for (const place of places) {
-    const foundProgram = await inspectProgram(files, place, 'etcd');
+  for (const candidatePath of candidatePaths) {
+    const foundProgram = await inspectProgram(files, candidatePath, 'etcd');
     if (foundProgram !== undefined) return foundProgram.version;
   }
   return undefined;
@@ -165,7 +168,7 @@ async function inspectProgram(
   }
   try {
     if (!(await isSafeBinary(handle))) return undefined;
-    return { path: localPath, version: await programVersion(handle, program) };
+    return { path: localPath, version: await readProgramVersion(handle, program) };
   } finally {
     await handle.close();
   }
@@ -192,7 +195,10 @@ const UNPRIVILEGED_ID = 65_534;
  * Runs a program to get its version, or returns undefined if it cannot run. It may come from any image on the
  * host, so it runs as `nobody`, and through the file descriptor that was checked.
  */
-async function programVersion(handle: FileHandle, program: EtcdTool['program']): Promise<string | undefined> {
+async function readProgramVersion(
+  handle: FileHandle,
+  program: EtcdTool['program'],
+): Promise<string | undefined> {
   const child = spawn('/proc/self/fd/3', [program === 'etcd' ? '--version' : 'version'], {
     argv0: program,
     stdio: ['ignore', 'pipe', 'ignore', handle.fd],
@@ -202,12 +208,12 @@ async function programVersion(handle: FileHandle, program: EtcdTool['program']):
     timeout: 10_000,
     ...(process.getuid!() === 0 ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID } : {}),
   });
-  const failed = new Promise<string>((resolve) => {
+  const failurePromise = new Promise<string>((resolve) => {
     child.once('error', () => {
       resolve('');
     });
   });
-  return parseVersionOutput(await Promise.race([text(child.stdout!), failed]));
+  return parseVersionOutput(await Promise.race([text(child.stdout!), failurePromise]));
 }
 
 /** Parses output such as `etcd Version: 3.5.16` or `etcdutl version: 3.6.0`. */

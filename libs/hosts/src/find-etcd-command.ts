@@ -39,16 +39,16 @@ export function findCommand(
 ): StartedCommand | undefined {
   if (SHELLS.includes(path.posix.basename(words[0] ?? '')))
     return findCommandInScript(programPattern, words, variables);
-  const at = words.findIndex((word) => programPattern.test(path.posix.basename(word)));
-  const before = words.slice(0, Math.max(at, 0));
-  if (at < 0 || !before.every(canPrecedeProgram)) return undefined;
-  const assignments = before.flatMap((word) => {
+  const programIndex = words.findIndex((word) => programPattern.test(path.posix.basename(word)));
+  const precedingWords = words.slice(0, Math.max(programIndex, 0));
+  if (programIndex < 0 || !precedingWords.every(canPrecedeProgram)) return undefined;
+  const assignments = precedingWords.flatMap((word) => {
     const pair = /^([A-Za-z_]\w*)=(.*)$/s.exec(word);
     return pair === null ? [] : [[pair[1]!, pair[2]!] as const];
   });
   return {
-    program: words[at]!,
-    args: words.slice(at + 1),
+    program: words[programIndex]!,
+    args: words.slice(programIndex + 1),
     variables: new Map([...variables, ...assignments]),
   };
 }
@@ -94,16 +94,16 @@ const WITH_VALUE = new Set([
 
 /** Parses `--name=value`, `--name value` and `-name …` as Go's flag package does. */
 export function* parseGoFlags(args: readonly string[]): Generator<[string, string], void, undefined> {
-  for (let at = 0; at < args.length; at++) {
-    const flag = /^--?([^=-][^=]*)(?:=(.*))?$/s.exec(args[at]!);
+  for (let index = 0; index < args.length; index++) {
+    const flag = /^--?([^=-][^=]*)(?:=(.*))?$/s.exec(args[index]!);
     // Go stops parsing at the first word that is not a flag.
     if (flag === null) return;
     const name = flag[1]!;
-    const next = args[at + 1];
+    const nextArgument = args[index + 1];
     if (flag[2] !== undefined) yield [name, flag[2]];
-    else if (next !== undefined && (WITH_VALUE.has(name) || !next.startsWith('-'))) {
-      yield [name, next];
-      at += 1;
+    else if (nextArgument !== undefined && (WITH_VALUE.has(name) || !nextArgument.startsWith('-'))) {
+      yield [name, nextArgument];
+      index += 1;
     } else yield [name, 'true'];
   }
 }

@@ -43,26 +43,26 @@ export async function readServerSettings(
   malformed?: HostError[],
 ): Promise<ServerSettings> {
   const service = await readServiceByName(files, SERVICES[kind]);
-  const started = service?.commands
+  const startCommand = service?.commands
     .map((words) => findCommand(new RegExp(kind), words, service.variables))
     .find((foundCommand) => foundCommand !== undefined);
-  const variable = (name: string): string | undefined =>
-    (started ?? service)?.variables.get(`${kind.toUpperCase()}_${name}`) || undefined;
-  const words = started?.args ?? [];
+  const readVariable = (name: string): string | undefined =>
+    (startCommand ?? service)?.variables.get(`${kind.toUpperCase()}_${name}`) || undefined;
+  const words = startCommand?.args ?? [];
   const commandLineFlags = [...parseGoFlags(words.slice(words.indexOf('server') + 1))];
   const config =
-    variable('CONFIG_FILE') ??
+    readVariable('CONFIG_FILE') ??
     findLastFlag(commandLineFlags, 'config', 'c') ??
     `/etc/rancher/${kind}/config.yaml`;
   const allFlags = [...(await readConfigFlags(files, config, malformed)), ...commandLineFlags];
   const folder =
-    findLastFlag(allFlags, 'data-dir', 'd') ?? variable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
+    findLastFlag(allFlags, 'data-dir', 'd') ?? readVariable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
   const apiServer = allFlags
     .filter(([name]) => name === 'kube-apiserver-arg')
     .map(([, value]) => value.replace(/^-*/, '--'));
   return {
     folder: path.posix.resolve('/', folder),
-    datastore: findLastFlag(allFlags, 'datastore-endpoint') ?? variable('DATASTORE_ENDPOINT'),
+    datastore: findLastFlag(allFlags, 'datastore-endpoint') ?? readVariable('DATASTORE_ENDPOINT'),
     config,
     apiServerReads: describeApiServer([...parseGoFlags(apiServer)], (file) => path.posix.normalize(file))
       .reads,
@@ -86,12 +86,14 @@ async function readConfigFlags(
   const valuesByFlag = new Map<string, readonly unknown[]>();
   for (const file of [config, ...dropInFiles.map((name) => `${config}.d/${name}`)]) {
     const text = (await readHostText(files, file)) ?? '';
-    const parse = () => Promise.resolve(parseYamlEntries(text, file));
-    const entries = await (malformed === undefined ? parse() : runAndCollectHostError(malformed, parse));
+    const parseEntries = () => Promise.resolve(parseYamlEntries(text, file));
+    const entries = await (malformed === undefined
+      ? parseEntries()
+      : runAndCollectHostError(malformed, parseEntries));
     for (const [key, value] of entries ?? []) {
       const name = key.replace(/\+$/, '');
-      const before = name === key ? [] : (valuesByFlag.get(name) ?? []);
-      valuesByFlag.set(name, [...before, ...(Array.isArray(value) ? asList(value) : [value])]);
+      const previousValues = name === key ? [] : (valuesByFlag.get(name) ?? []);
+      valuesByFlag.set(name, [...previousValues, ...(Array.isArray(value) ? asList(value) : [value])]);
     }
   }
   return [...valuesByFlag].flatMap(([name, values]) =>
@@ -193,12 +195,16 @@ async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise
 
 function noEtcdError(kind: Distribution, sqlite: string | undefined): HostError {
   const name = { k3s: 'K3s', rke2: 'RKE2' }[kind];
-  const where = sqlite === undefined ? 'an external database' : `SQLite (${sqlite})`;
-  return new HostError('host.no-etcd', `${name} on this host keeps its state in ${where}, not in etcd.`, {
-    advice:
-      sqlite === undefined
-        ? 'Restore that database with its own tools.'
-        : `etcd-kloset works only with etcd. ${kind === 'k3s' ? 'To move to etcd, restart the server once with --cluster-init. ' : ''}With SQLite, back up and restore that file and server/token while ${name} is stopped.`,
-    context: { path: sqlite },
-  });
+  const datastoreName = sqlite === undefined ? 'an external database' : `SQLite (${sqlite})`;
+  return new HostError(
+    'host.no-etcd',
+    `${name} on this host keeps its state in ${datastoreName}, not in etcd.`,
+    {
+      advice:
+        sqlite === undefined
+          ? 'Restore that database with its own tools.'
+          : `etcd-kloset works only with etcd. ${kind === 'k3s' ? 'To move to etcd, restart the server once with --cluster-init. ' : ''}With SQLite, back up and restore that file and server/token while ${name} is stopped.`,
+      context: { path: sqlite },
+    },
+  );
 }

@@ -35,32 +35,33 @@ export async function findApiServerPod(
     );
     if (foundCommand === undefined) continue;
     const options = [...parseGoFlags(foundCommand.args)];
-    const configured = await runAndCollectHostError(problems, () =>
+    const configuredOptions = await runAndCollectHostError(problems, () =>
       readOpenshiftOptions(files, options, container.onHost),
     );
-    return describeApiServer([...options, ...(configured ?? [])], container.onHost);
+    return describeApiServer([...options, ...(configuredOptions ?? [])], container.onHost);
   }
   return undefined;
 }
 
 /** Describes an API server from its flags. */
 export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
-  const last = new Map(options);
-  const optionHostPath = (option: string): string | undefined => {
-    const value = last.get(option);
+  const lastValueByOption = new Map(options);
+  const getOptionHostPath = (option: string): string | undefined => {
+    const value = lastValueByOption.get(option);
     return value === undefined ? undefined : onHost(value);
   };
-  const bound = last.get('bind-address') ?? '0.0.0.0';
-  const address = ['0.0.0.0', '::'].includes(bound) || isUnresolved(bound) ? '127.0.0.1' : bound;
+  const bindAddress = lastValueByOption.get('bind-address') ?? '0.0.0.0';
+  const address =
+    ['0.0.0.0', '::'].includes(bindAddress) || isUnresolved(bindAddress) ? '127.0.0.1' : bindAddress;
   return {
-    url: `https://${address.includes(':') ? `[${address}]` : address}:${last.get('secure-port') ?? 6443}`,
-    etcdPrefix: last.get('etcd-prefix'),
-    encryptionConfig: optionHostPath('encryption-provider-config'),
-    etcdServers: (last.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),
+    url: `https://${address.includes(':') ? `[${address}]` : address}:${lastValueByOption.get('secure-port') ?? 6443}`,
+    etcdPrefix: lastValueByOption.get('etcd-prefix'),
+    encryptionConfig: getOptionHostPath('encryption-provider-config'),
+    etcdServers: (lastValueByOption.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),
     clientTls: tlsFilesIfComplete(
-      optionHostPath('etcd-cafile'),
-      optionHostPath('etcd-certfile'),
-      optionHostPath('etcd-keyfile'),
+      getOptionHostPath('etcd-cafile'),
+      getOptionHostPath('etcd-certfile'),
+      getOptionHostPath('etcd-keyfile'),
     ),
     reads: options.flatMap(([name, value]) =>
       FILE_FLAG.test(name) && value.startsWith('/') && !isUnresolved(value) ? (onHost(value) ?? []) : [],
@@ -83,10 +84,10 @@ async function readOpenshiftOptions(
   options: Options,
   onHost: OnHost,
 ): Promise<[string, string][]> {
-  const place = onHost(new Map(options).get('openshift-config') ?? '');
-  const text = place === undefined ? undefined : await readHostText(files, place);
-  if (place === undefined || text === undefined) return [];
-  const apiServerArguments = getField(parseYaml(text, place)[0], 'apiServerArguments') ?? {};
+  const hostPath = onHost(new Map(options).get('openshift-config') ?? '');
+  const text = hostPath === undefined ? undefined : await readHostText(files, hostPath);
+  if (hostPath === undefined || text === undefined) return [];
+  const apiServerArguments = getField(parseYaml(text, hostPath)[0], 'apiServerArguments') ?? {};
   return Object.entries(apiServerArguments).map(([name, values]) => [
     name,
     asList(values)

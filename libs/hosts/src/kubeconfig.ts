@@ -20,21 +20,21 @@ export async function readKubeconfig(files: HostFiles, file: string): Promise<Ku
   const text = await readHostText(files, file);
   if (text === undefined) return undefined;
   const [config] = parseYaml(text, file);
-  const find = (kind: string, name: unknown): unknown =>
+  const findNamedEntry = (kind: string, name: unknown): unknown =>
     getField(
       asList(getField(config, `${kind}s`)).find((entry) => getField(entry, 'name') === name),
       kind,
     );
   const readPem = async (entry: unknown, field: string): Promise<string | undefined> => {
-    const embedded = asString(getField(entry, `${field}-data`));
-    if (embedded !== undefined) return Buffer.from(embedded, 'base64').toString();
+    const embeddedData = asString(getField(entry, `${field}-data`));
+    if (embeddedData !== undefined) return Buffer.from(embeddedData, 'base64').toString();
     const referencedFile = asString(getField(entry, field));
     return (
       referencedFile && readHostText(files, path.posix.resolve(path.posix.dirname(file), referencedFile))
     );
   };
-  const context = find('context', getField(config, 'current-context'));
-  const [cluster, user] = ['cluster', 'user'].map((kind) => find(kind, getField(context, kind)));
+  const context = findNamedEntry('context', getField(config, 'current-context'));
+  const [cluster, user] = ['cluster', 'user'].map((kind) => findNamedEntry(kind, getField(context, kind)));
   const server = asString(getField(cluster, 'server'));
   const ca = await readPem(cluster, 'certificate-authority');
   const cert = await readPem(user, 'client-certificate');

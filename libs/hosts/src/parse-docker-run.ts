@@ -25,37 +25,39 @@ export async function parseContainerRun(
     const [name, value] = splitNameAndValue(word);
     if (!SWITCHES.test(word)) options.push([name, value ?? args.shift() ?? '']);
   }
-  const optionValues = (...names: string[]): string[] =>
+  const getOptionValues = (...names: string[]): string[] =>
     options.filter(([name]) => names.includes(name)).map(([, value]) => value);
   const [image, ...command] = args;
   if (image === undefined) return undefined;
 
   const lines: string[] = [];
-  for (const file of optionValues('--env-file'))
+  for (const file of getOptionValues('--env-file'))
     lines.push(...((await readHostText(files, file)) ?? '').split('\n'));
   const variables = new Map<string, string>();
-  for (const [name, value = outer.get(name)] of [...lines, ...optionValues('-e', '--env')].map(
+  for (const [name, value = outer.get(name)] of [...lines, ...getOptionValues('-e', '--env')].map(
     splitNameAndValue,
   )) {
     if (value !== undefined) variables.set(name.trim(), value);
   }
   const mounts = [
-    ...optionValues('-v', '--volume').map((text) => text.split(':')),
-    ...optionValues('--mount').map(parseMount),
+    ...getOptionValues('-v', '--volume').map((text) => text.split(':')),
+    ...getOptionValues('--mount').map(parseMount),
   ];
   return {
-    name: optionValues('--name').at(-1) ?? '',
+    name: getOptionValues('--name').at(-1) ?? '',
     image,
-    words: [...optionValues('--entrypoint').slice(-1), ...command],
+    words: [...getOptionValues('--entrypoint').slice(-1), ...command],
     variables,
     onHost: (file) => resolveMount(mounts, file),
-    runAs: parseUser(optionValues('-u', '--user').at(-1)),
+    runAs: parseUser(getOptionValues('-u', '--user').at(-1)),
   };
 }
 
 function splitNameAndValue(text: string): [name: string, value: string | undefined] {
-  const at = text.indexOf('=');
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
+  const separatorIndex = text.indexOf('=');
+  return separatorIndex < 0
+    ? [text, undefined]
+    : [text.slice(0, separatorIndex), text.slice(separatorIndex + 1)];
 }
 
 /** @returns the source and the target */

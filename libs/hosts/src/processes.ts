@@ -13,8 +13,8 @@ interface HostProcess {
  * preferred.
  */
 export async function listProcesses({ root }: HostFiles): Promise<HostProcess[]> {
-  const mounted = await readProcFolder(path.join(root, 'proc'));
-  return mounted.length > 0 ? mounted : readProcFolder('/proc');
+  const mountedProcesses = await readProcFolder(path.join(root, 'proc'));
+  return mountedProcesses.length > 0 ? mountedProcesses : readProcFolder('/proc');
 }
 
 async function readProcFolder(proc: string): Promise<HostProcess[]> {
@@ -50,8 +50,8 @@ export async function hasAnyFileOpen(
   identities: ReadonlySet<string | undefined>,
 ): Promise<boolean> {
   // A process that has ended meanwhile has nothing open.
-  for (const each of await readdir(path.join(folder, 'fd')).catch(() => [])) {
-    const identity = await readFileIdentity(path.join(folder, 'fd', each));
+  for (const descriptor of await readdir(path.join(folder, 'fd')).catch(() => [])) {
+    const identity = await readFileIdentity(path.join(folder, 'fd', descriptor));
     if (identity !== undefined && identities.has(identity)) return true;
   }
   return false;

@@ -19,37 +19,37 @@ export function* parseShellCommands(
 ): Generator<string[], void, undefined> {
   let words: string[] = [];
   let word: string | undefined;
-  let at = 0;
+  let offset = 0;
   const endWord = (): void => {
     if (word !== undefined) words.push(word);
     word = undefined;
   };
-  while (at < script.length) {
-    const char = script[at]!;
-    const next = script[at + 1];
+  while (offset < script.length) {
+    const char = script[offset]!;
+    const nextCharacter = script[offset + 1];
     if (char === '\\') {
       // A backslash before a newline continues the line.
-      if (next !== '\n') word = (word ?? '') + (next ?? '');
-      at += 2;
+      if (nextCharacter !== '\n') word = (word ?? '') + (nextCharacter ?? '');
+      offset += 2;
     } else if (char === "'") {
-      const end = findCharOrEnd(script, at + 1, "'");
-      word = (word ?? '') + script.slice(at + 1, end);
-      at = end + 1;
+      const end = findCharOrEnd(script, offset + 1, "'");
+      word = (word ?? '') + script.slice(offset + 1, end);
+      offset = end + 1;
     } else if (char === '"') {
-      const quoted = readQuoted(script, at + 1, variables);
-      word = (word ?? '') + quoted.text;
-      at = quoted.end;
+      const quotedPart = readQuoted(script, offset + 1, variables);
+      word = (word ?? '') + quotedPart.text;
+      offset = quotedPart.end;
     } else if (char === '$' || char === '`') {
-      const value = readVariable(script, at, variables);
+      const value = readVariable(script, offset, variables);
       word = (word ?? '') + value.text;
-      at = value.end;
+      offset = value.end;
     } else if (char === '#' && word === undefined) {
-      at = findCharOrEnd(script, at, '\n');
+      offset = findCharOrEnd(script, offset, '\n');
     } else if (char === '>' || char === '<') {
       // A redirection, including the descriptor before it as in `2>&1`, is not a word of the command.
       if (word === undefined || !/^\d$/.test(word)) endWord();
       word = undefined;
-      at = endOfRedirection(script, at);
+      offset = endOfRedirection(script, offset);
     } else if (/[\n;&|()]/.test(char)) {
       endWord();
       if (words.length > 0) {
@@ -57,13 +57,13 @@ export function* parseShellCommands(
         yield words;
       }
       words = [];
-      at += 1;
+      offset += 1;
     } else if (/\s/.test(char)) {
       endWord();
-      at += 1;
+      offset += 1;
     } else {
       word = (word ?? '') + char;
-      at += 1;
+      offset += 1;
     }
   }
   endWord();
@@ -81,23 +81,24 @@ function applyAssignments(words: readonly string[], variables: Map<string, strin
 
 function readQuoted(script: string, from: number, variables: Variables): { text: string; end: number } {
   let text = '';
-  let at = from;
-  while (at < script.length && script[at] !== '"') {
-    const char = script[at]!;
+  let offset = from;
+  while (offset < script.length && script[offset] !== '"') {
+    const char = script[offset]!;
     if (char === '\\') {
-      const next = script[at + 1] ?? '';
-      if (next !== '\n') text += /["$`\\]/.test(next) ? next : char + next;
-      at += 2;
+      const nextCharacter = script[offset + 1] ?? '';
+      if (nextCharacter !== '\n')
+        text += /["$`\\]/.test(nextCharacter) ? nextCharacter : char + nextCharacter;
+      offset += 2;
     } else if (char === '$' || char === '`') {
-      const value = readVariable(script, at, variables);
+      const value = readVariable(script, offset, variables);
       text += value.text;
-      at = value.end;
+      offset = value.end;
     } else {
       text += char;
-      at += 1;
+      offset += 1;
     }
   }
-  return { text, end: at + 1 };
+  return { text, end: offset + 1 };
 }
 
 function readVariable(script: string, from: number, variables: Variables): { text: string; end: number } {
@@ -119,9 +120,9 @@ function readVariable(script: string, from: number, variables: Variables): { tex
 
 function endOfParentheses(script: string, from: number): number {
   let depth = 0;
-  for (let at = from; at < script.length; at++) {
-    if (script[at] === '(') depth += 1;
-    else if (script[at] === ')' && --depth === 0) return at + 1;
+  for (let offset = from; offset < script.length; offset++) {
+    if (script[offset] === '(') depth += 1;
+    else if (script[offset] === ')' && --depth === 0) return offset + 1;
   }
   return script.length;
 }

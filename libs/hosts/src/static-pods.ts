@@ -159,9 +159,9 @@ function trimTrailingSlashes(path: string): string {
 }
 
 function parseRunAs(pod: unknown, container: unknown): { uid: number; gid: number } | undefined {
-  const setting = (name: string): unknown =>
+  const getSecuritySetting = (name: string): unknown =>
     getField(container, 'securityContext', name) ?? getField(pod, 'spec', 'securityContext', name);
-  const uid = setting('runAsUser');
-  const gid = setting('runAsGroup');
+  const uid = getSecuritySetting('runAsUser');
+  const gid = getSecuritySetting('runAsGroup');
   return typeof uid === 'number' ? { uid, gid: typeof gid === 'number' ? gid : 0 } : undefined;
 }

@@ -25,7 +25,7 @@ export interface UnitFile {
 
 /** Finds the service units whose name or text matches a pattern. */
 export async function findUnits(files: HostFiles, words: RegExp): Promise<UnitFile[]> {
-  const enabled = await enabledUnits(files);
+  const enabledUnitNames = await listEnabledUnits(files);
   const units = new Map<string, UnitFile>();
   const seenUnits = new Set<string>();
   for (const folder of UNIT_FOLDERS) {
@@ -39,10 +39,12 @@ export async function findUnits(files: HostFiles, words: RegExp): Promise<UnitFi
       // An alias is a link to the unit, so the target's name is used.
       const { onHost } = resolveHostPath(files, file);
       const unitFileName = path.posix.basename(onHost);
-      for (const name of entry.includes('@.') ? enabled.filter(isInstanceOf(entry)) : [unitFileName]) {
+      for (const name of entry.includes('@.')
+        ? enabledUnitNames.filter(isInstanceOf(entry))
+        : [unitFileName]) {
         if (units.has(name)) continue;
         const texts = [text, ...(await readDropIns(files, name))];
-        units.set(name, { name, file: onHost, texts, isEnabled: enabled.includes(name) });
+        units.set(name, { name, file: onHost, texts, isEnabled: enabledUnitNames.includes(name) });
       }
     }
   }
@@ -50,7 +52,7 @@ export async function findUnits(files: HostFiles, words: RegExp): Promise<UnitFi
 }
 
 /** Lists the units that `systemctl enable` has linked. */
-async function enabledUnits(files: HostFiles): Promise<string[]> {
+async function listEnabledUnits(files: HostFiles): Promise<string[]> {
   const names: string[] = [];
   for (const entry of await listHostFolder(files, UNIT_FOLDERS[0]!)) {
     if (!/\.(wants|requires)$/.test(entry)) continue;
@@ -109,8 +111,8 @@ export async function readService(
   unit: Pick<UnitFile, 'name' | 'texts'>,
 ): Promise<Service> {
   const expand = await createSpecifierExpander(files, unit.name);
-  const settings = unit.texts.flatMap((text) => serviceSettings(text));
-  const lastSettingValue = (key: string): string | undefined => {
+  const settings = unit.texts.flatMap((text) => parseServiceSettings(text));
+  const getLastSettingValue = (key: string): string | undefined => {
     const value = listSettingValues(settings, key).at(-1);
     return value === undefined ? undefined : expand(value);
   };
@@ -127,12 +129,12 @@ export async function readService(
       }
     }
   }
-  const folder = (lastSettingValue('WorkingDirectory') ?? '/').replace(/^-/, '');
+  const folder = (getLastSettingValue('WorkingDirectory') ?? '/').replace(/^-/, '');
   return {
     commands: listSettingValues(settings, 'ExecStart').map((text) => parseExecStart(expand(text), variables)),
     variables,
-    user: lastSettingValue('User'),
-    group: lastSettingValue('Group'),
+    user: getLastSettingValue('User'),
+    group: getLastSettingValue('Group'),
     folder: folder === '~' ? '/root' : folder,
   };
 }
@@ -151,8 +153,8 @@ function listSettingValues(settings: readonly [string, string][], key: string): 
 }
 
 function parseAssignment(word: string): [string, string][] {
-  const at = word.indexOf('=');
-  return at < 0 ? [] : [[word.slice(0, at), word.slice(at + 1)]];
+  const separatorIndex = word.indexOf('=');
+  return separatorIndex < 0 ? [] : [[word.slice(0, separatorIndex), word.slice(separatorIndex + 1)]];
 }
 
 /**
@@ -228,10 +230,10 @@ async function readAccountIds(
 }
 
 /** Returns the settings of a unit's `[Service]` section in order. */
-function serviceSettings(text: string): [string, string][] {
+function parseServiceSettings(text: string): [string, string][] {
   const settings: [string, string][] = [];
   let section = '';
-  for (const line of logicalLines(text)) {
+  for (const line of splitLogicalLines(text)) {
     const header = /^\[(.+)\]$/.exec(line);
     const setting = /^([A-Za-z]+)\s*=\s*([^]*)$/.exec(line);
     if (header !== null) section = header[1]!;
@@ -241,7 +243,7 @@ function serviceSettings(text: string): [string, string][] {
 }
 
 /** Joins continued lines, and removes comments and empty lines. */
-function logicalLines(text: string): string[] {
+function splitLogicalLines(text: string): string[] {
   return text
     .split('\n')
     .filter((line) => !/^\s*[#;]/.test(line))
@@ -254,7 +256,7 @@ function logicalLines(text: string): string[] {
 
 /** Parses the variables of an `EnvironmentFile=`. */
 function parseEnvironmentFile(text: string): [string, string][] {
-  return logicalLines(text).flatMap((line) => {
+  return splitLogicalLines(text).flatMap((line) => {
     const pair = /^([A-Za-z_]\w*)=\s*([^]*)$/.exec(line);
     return pair === null ? [] : [[pair[1]!, unquote(pair[2]!)] as [string, string]];
   });

@@ -58,12 +58,13 @@ function malformedYamlError(file: string, reason: string, cause: unknown): HostE
 
 /** Returns a nested field of parsed YAML, which may have any shape. */
 export function getField(value: unknown, ...keys: readonly string[]): unknown {
-  let at = value;
+  let currentValue = value;
   for (const key of keys) {
-    if (typeof at !== 'object' || at === null || !Object.hasOwn(at, key)) return undefined;
-    at = (at as Record<string, unknown>)[key];
+    if (typeof currentValue !== 'object' || currentValue === null || !Object.hasOwn(currentValue, key))
+      return undefined;
+    currentValue = (currentValue as Record<string, unknown>)[key];
   }
-  return at;
+  return currentValue;
 }
 
 export function asList(value: unknown): readonly unknown[] {

@@ -6,7 +6,7 @@ import { type ConnectionOptions, TLSSocket } from 'node:tls';
 import { HttpError } from './http-error.ts';
 import { type Environment, findProxy, type Proxy } from './proxy-settings.ts';
 import { openTunnel, proxyRefusedError, proxyUnreachableError, serverName } from './proxy-tunnel.ts';
-import { type CaFile, readCaFile, trustedContext } from './trusted-certificates.ts';
+import { type CaFile, readCaFile, loadTrustedContext } from './trusted-certificates.ts';
 
 export interface HttpClientOptions {
   /** The proxy and CA variables. Default: those of this process. */
@@ -81,16 +81,21 @@ export class HttpClient {
       request.signal === undefined ? failure.signal : AbortSignal.any([request.signal, failure.signal]);
     // The peer is the proxy until it has opened a tunnel or, for plain HTTP, has accepted the connection.
     let isPeerProxy = proxy !== undefined;
-    const outgoing = this.#createRequest(url, proxy, { ...request, signal }, () => (isPeerProxy = false));
+    const outgoingRequest = this.#createRequest(
+      url,
+      proxy,
+      { ...request, signal },
+      () => (isPeerProxy = false),
+    );
     const { connectMs = 10_000, idleMs } = this.#options;
     const connectTimer = setTimeout(() => failure.abort(timeoutError('connect', connectMs)), connectMs);
-    onceConnected(outgoing, () => {
+    onceConnected(outgoingRequest, () => {
       isPeerProxy = false;
       clearTimeout(connectTimer);
     });
-    outgoing.once('timeout', () => failure.abort(timeoutError('answer', idleMs!)));
+    outgoingRequest.once('timeout', () => failure.abort(timeoutError('answer', idleMs!)));
     try {
-      const response = await exchange(outgoing, request.body, signal);
+      const response = await sendAndAwaitResponse(outgoingRequest, request.body, signal);
       if (proxy === undefined || url.protocol === 'https:' || response.statusCode !== 407) return response;
       response.destroy();
       throw proxyRefusedError(proxy, url, 407);
@@ -118,31 +123,31 @@ export class HttpClient {
     onTunnel: () => void,
   ): ClientRequest {
     const { caFile, tls, lookup, idleMs } = this.#options;
-    const secureContext = () => trustedContext(this.#environment, caFile);
-    const start = (peer: URL, options: RoutedOptions): ClientRequest => {
+    const loadSecureContext = () => loadTrustedContext(this.#environment, caFile);
+    const startRequest = (peer: URL, options: RoutedOptions): ClientRequest => {
       const isTls = peer.protocol === 'https:';
       const agent = isTls ? this.#httpsAgent : this.#httpAgent;
       return (isTls ? https : http).request(peer, { ...options, method, agent, timeout: idleMs });
     };
     if (proxy !== undefined && url.protocol === 'http:') {
-      const request = start(proxy.url, {
+      const request = startRequest(proxy.url, {
         path: url.origin + url.pathname + url.search,
         headers: { host: url.host, ...headers, ...proxy.headers },
         servername: serverName(proxy.url),
-        prepare: () => Promise.resolve().then(() => ({ secureContext: secureContext() })),
+        prepare: () => Promise.resolve().then(() => ({ secureContext: loadSecureContext() })),
       });
       // tinyproxy closes the connection after each response without announcing it, which would fail the next request.
       request.once('response', () => (request.shouldKeepAlive = false));
       return request;
     }
-    const prepare = async (): Promise<ConnectionOptions> => {
-      const options = { ...tls, ...(tls?.ca === undefined && { secureContext: secureContext() }) };
+    const prepareTlsOptions = async (): Promise<ConnectionOptions> => {
+      const options = { ...tls, ...(tls?.ca === undefined && { secureContext: loadSecureContext() }) };
       if (proxy === undefined) return options;
-      const socket = await openTunnel(proxy, url, secureContext, signal);
+      const socket = await openTunnel(proxy, url, loadSecureContext, signal);
       onTunnel();
       return { ...options, socket };
     };
-    return start(url, { headers, lookup, prepare });
+    return startRequest(url, { headers, lookup, prepare: prepareTlsOptions });
   }
 }
 
@@ -154,7 +159,7 @@ function onceConnected(request: ClientRequest, onConnected: () => void): void {
 }
 
 /** Sends the body and waits for the response headers. */
-function exchange(
+function sendAndAwaitResponse(
   request: ClientRequest,
   body: HttpRequest['body'],
   signal: AbortSignal,
@@ -166,15 +171,15 @@ function exchange(
       clearTimeout(continueTimer);
       if (response === undefined && !request.writableEnded) request.end(body);
     };
-    const abort = (): void => {
+    const onAbort = (): void => {
       // A request that is still waiting for its connection emits no error until it has one.
       reject(signal.reason as Error);
       (response ?? request).destroy(signal.reason as Error);
     };
-    signal.addEventListener('abort', abort, { once: true });
+    signal.addEventListener('abort', onAbort, { once: true });
     request.once('close', () => {
       clearTimeout(continueTimer);
-      signal.removeEventListener('abort', abort);
+      signal.removeEventListener('abort', onAbort);
     });
     request.on('error', reject);
     request.once('response', (incoming) => {

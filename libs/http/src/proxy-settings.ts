@@ -70,23 +70,24 @@ function parseProxy(variable: string, value: string): Proxy {
 /** An entry is `*`, a network, a range of addresses, or an address or domain with an optional port. */
 function matchesNoProxyEntry(target: URL, entry: string): boolean {
   if (entry === '*') return true;
-  const host = bareHostname(target).replace(/\.$/, '');
+  const host = getBareHostname(target).replace(/\.$/, '');
   const [, name = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
-  if (port !== undefined && Number(port) !== effectivePort(target)) return false;
+  if (port !== undefined && Number(port) !== getEffectivePort(target)) return false;
   const addresses = parseAddresses(name.replace(/[[\]]/g, ''));
-  if (addresses !== undefined) return isIP(host) !== 0 && addresses.check(host, addressFamily(host));
+  if (addresses !== undefined) return isIP(host) !== 0 && addresses.check(host, getAddressFamily(host));
   const domain = name.replace(/^\*?\.|\.$/g, '');
   return isIP(host) === 0 && domain !== '' && (host === domain || host.endsWith(`.${domain}`));
 }
 
 /** Returns undefined if the entry does not begin with an IP address. */
 function parseAddresses(entry: string): BlockList | undefined {
-  const [, first = '', separator, rest = ''] = /^([^/-]*)([/-])?(.*)$/.exec(entry) ?? [];
-  if (isIP(first) === 0 || (separator === '-' && isIP(rest) === 0)) return undefined;
+  const [, firstAddress = '', separator, remainingText = ''] = /^([^/-]*)([/-])?(.*)$/.exec(entry) ?? [];
+  if (isIP(firstAddress) === 0 || (separator === '-' && isIP(remainingText) === 0)) return undefined;
   const addresses = new BlockList();
   try {
-    if (separator === '/') addresses.addSubnet(first, Number.parseInt(rest), addressFamily(first));
-    else addresses.addRange(first, rest || first, addressFamily(first));
+    if (separator === '/')
+      addresses.addSubnet(firstAddress, Number.parseInt(remainingText), getAddressFamily(firstAddress));
+    else addresses.addRange(firstAddress, remainingText || firstAddress, getAddressFamily(firstAddress));
   } catch {
     throw new HttpError('http.bad-proxy', `NO_PROXY contains ${entry}, which is not a valid network.`, {
       advice: 'Write a network as in 10.0.0.0/8 or fd00::/8.',
@@ -95,15 +96,15 @@ function parseAddresses(entry: string): BlockList | undefined {
   return addresses;
 }
 
-function addressFamily(address: string): 'ipv4' | 'ipv6' {
+function getAddressFamily(address: string): 'ipv4' | 'ipv6' {
   return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }
 
 /** Returns the host name without the brackets of an IPv6 address. */
-export function bareHostname({ hostname }: URL): string {
+export function getBareHostname({ hostname }: URL): string {
   return hostname.replace(/^\[(.*)\]$/, '$1');
 }
 
-export function effectivePort({ port, protocol }: URL): number {
+export function getEffectivePort({ port, protocol }: URL): number {
   return Number(port) || (protocol === 'https:' ? 443 : 80);
 }

@@ -4,7 +4,7 @@ import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { type SecureContext } from 'node:tls';
 import { HttpError } from './http-error.ts';
-import { bareHostname, effectivePort, type Proxy } from './proxy-settings.ts';
+import { getBareHostname, getEffectivePort, type Proxy } from './proxy-settings.ts';
 
 /**
  * Asks a proxy for a tunnel to the server of `target`.
@@ -18,7 +18,7 @@ export async function openTunnel(
   secureContext: () => SecureContext,
   signal: AbortSignal,
 ): Promise<Socket> {
-  const authority = `${target.hostname}:${effectivePort(target)}`;
+  const authority = `${target.hostname}:${getEffectivePort(target)}`;
   const headers = { ...proxy.headers, host: authority };
   const agent =
     proxy.url.protocol === 'https:'
@@ -42,7 +42,7 @@ export async function openTunnel(
 
 /** Returns the name that a TLS client asks for. Without it, Node would take the name from the `Host` header. */
 export function serverName(url: URL): string {
-  return isIP(bareHostname(url)) === 0 ? url.hostname : '';
+  return isIP(getBareHostname(url)) === 0 ? url.hostname : '';
 }
 
 export function proxyUnreachableError({ url, variable }: Proxy, cause: unknown): HttpError {

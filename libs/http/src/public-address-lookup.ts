@@ -65,8 +65,8 @@ export async function assertPublicIfResolvable(
 }
 
 function assertPublicAddresses(hostname: string, addresses: readonly LookupAddress[]): void {
-  const forbidden = addresses.find(({ address }) => !isPublicAddress(address));
-  if (forbidden !== undefined) throw forbiddenAddressError(hostname, forbidden.address);
+  const forbiddenAddress = addresses.find(({ address }) => !isPublicAddress(address));
+  if (forbiddenAddress !== undefined) throw forbiddenAddressError(hostname, forbiddenAddress.address);
 }
 
 function forbiddenAddressError(host: string, address: string): HttpError {

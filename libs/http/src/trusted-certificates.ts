@@ -56,8 +56,8 @@ export function readCaFile({ setting, file }: CaFile): readonly string[] {
   } catch (cause) {
     throw badFileError('cannot be read', cause);
   }
-  const previous = parsedFiles.get(file);
-  if (previous?.bytes.equals(bytes) === true) return previous.certificates;
+  const cachedFile = parsedFiles.get(file);
+  if (cachedFile?.bytes.equals(bytes) === true) return cachedFile.certificates;
   const blocks = findPemCertificates(decodeText(bytes) ?? bytes.toString('latin1'));
   try {
     const certificates = (blocks.length > 0 ? blocks : [bytes]).flatMap(parseCertificate);
@@ -70,8 +70,8 @@ export function readCaFile({ setting, file }: CaFile): readonly string[] {
 
 function parseCertificate(certificate: string | Buffer): string[] {
   if (typeof certificate === 'string' && readBuiltInCertificates().has(certificate)) return [certificate];
-  const parsed = new X509Certificate(certificate).toString();
-  return typeof certificate === 'string' ? [certificate] : findPemCertificates(parsed);
+  const normalizedPem = new X509Certificate(certificate).toString();
+  return typeof certificate === 'string' ? [certificate] : findPemCertificates(normalizedPem);
 }
 
 /** Reads every file of a folder, and skips those that are not certificates, as OpenSSL does. */
@@ -106,7 +106,7 @@ const CACHED_CONTEXTS = 8;
 const contexts = new Map<string, SecureContext>();
 
 /** Returns a TLS context that trusts {@link readTrustedCertificates}. Creating one is slow, so they are shared. */
-export function trustedContext(environment: Environment, caFile?: CaFile): SecureContext {
+export function loadTrustedContext(environment: Environment, caFile?: CaFile): SecureContext {
   const certificates = readTrustedCertificates(environment, caFile);
   const key = certificates.slice(readBuiltInCertificates().size).join('');
   const context = contexts.get(key) ?? createSecureContext({ ca: certificates });

@@ -1,6 +1,6 @@
 export {
   type Change,
-  changesBetween,
+  iterateChangesBetween,
   type ChangesOptions,
   type Content,
   decryptAndDecodeValue,
@@ -21,20 +21,20 @@ export {
 } from './keys/key-history.ts';
 export {
   toTextOrBase64Field,
-  keyDocument,
+  toKeyDocument,
   parseKey,
   formatKey,
   formatLeaseId,
-  listingItemDocument,
+  toListingItemDocument,
 } from './keys/key-text.ts';
 export {
   toKeyBounds,
-  firstKeyWithPrefix,
+  findFirstKeyWithPrefix,
   type KeyEntry,
   type KeyRange,
   type KeyVersion,
   type KeyView,
-  latin1,
+  decodeLatin1,
 } from './keys/key-view.ts';
 export { type ListingItem, listFolder } from './keys/folder-listing.ts';
 export {
@@ -47,11 +47,11 @@ export {
   listEntriesWithPrefix,
   listEntriesForNameLookup,
   findEntry,
-  namespaceKeyFilter,
+  createNamespaceKeyFilter,
   isInKeyRange,
   findEntriesByName,
   findVersionsByName,
-  candidateKeysForName,
+  listCandidateKeysForName,
   resolveKeyRange,
   requireOneKubernetesCluster,
   readApiServicesAndCrds,
@@ -86,7 +86,7 @@ export {
   replacePrefix,
 } from './write-back/replace-prefix.ts';
 export {
-  leaseTtl,
+  getLeaseTtl,
   withShortTtlsForMissingLeases,
   writeBack,
   type WriteOutcome,

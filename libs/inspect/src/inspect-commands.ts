@@ -3,7 +3,7 @@ import { shellCommand } from '@etcd-kloset/snapshot-io';
 import {
   type RestorePointChoice,
   restorePointArguments,
-  storeDescriptionArguments,
+  buildStoreDescriptionArguments,
   type StoreDescription,
 } from '@etcd-kloset/restore';
 import { formatKey } from './keys/key-text.ts';
@@ -33,14 +33,14 @@ export function buildInspectCommands(
   { key, prefix, namespace, before, reference = id, ...restorePoint }: InspectTarget,
 ): InspectCommands {
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
-  const place = [...storeDescriptionArguments(store), '--cluster', cluster];
+  const sourceArguments = [...buildStoreDescriptionArguments(store), '--cluster', cluster];
   const namespaceArguments = namespace === undefined ? [] : ['-n', namespace];
-  const at = restorePointArguments(restorePoint);
+  const pointArguments = restorePointArguments(restorePoint);
   const prefixArguments = prefix === undefined || prefix.length === 0 ? [] : [formatKeyArgument(prefix)];
   const formatDiffSide = (snapshot: string, sideRevision: number | undefined): string =>
     sideRevision === undefined ? snapshot : `${snapshot}@${sideRevision}`;
   return {
-    levels: formatCommand('ls', reference, ...prefixArguments, ...at, ...place),
+    levels: formatCommand('ls', reference, ...prefixArguments, ...pointArguments, ...sourceArguments),
     export: formatCommand(
       'export',
       reference,
@@ -48,21 +48,28 @@ export function buildInspectCommands(
       ...namespaceArguments,
       '--output',
       namespace ?? 'objects',
-      ...at,
-      ...place,
+      ...pointArguments,
+      ...sourceArguments,
     ),
     ...(key !== undefined && {
-      value: formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, ...at, ...place),
-      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, '--manifest', ...at, ...place)} | kubectl apply -f -`,
+      value: formatCommand(
+        'get',
+        reference,
+        formatKeyArgument(key),
+        ...namespaceArguments,
+        ...pointArguments,
+        ...sourceArguments,
+      ),
+      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, '--manifest', ...pointArguments, ...sourceArguments)} | kubectl apply -f -`,
       versions: formatCommand(
         'get',
         reference,
         formatKeyArgument(key),
         ...namespaceArguments,
         '--all-versions',
-        ...place,
+        ...sourceArguments,
       ),
-      history: formatCommand('log', formatKeyArgument(key), ...namespaceArguments, ...place),
+      history: formatCommand('log', formatKeyArgument(key), ...namespaceArguments, ...sourceArguments),
     }),
     // `diff` accepts a time only for the earlier side.
     ...(before !== undefined &&
@@ -74,7 +81,7 @@ export function buildInspectCommands(
           ...(key === undefined ? prefixArguments : [formatKeyArgument(key)]),
           ...namespaceArguments,
           ...restorePointArguments({ time: before.time }),
-          ...place,
+          ...sourceArguments,
         ),
       }),
   };

@@ -15,7 +15,7 @@ export {
 } from './rows/live-rows.ts';
 export { matchRowsAgainstParent } from './rows/match-rows.ts';
 export {
-  chunksToRewrite,
+  chooseChunksToRewrite,
   DEFAULT_REWRITE,
   chooseIndexesForSizeTieredMerge,
 } from './rows/choose-chunks-to-rewrite.ts';
@@ -25,7 +25,7 @@ export {
   type KeyBounds,
   type KeyRow,
   iterateRowsByKey,
-  rowsOfKey,
+  iterateRowsOfKey,
 } from './rows/rows-by-key.ts';
 export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
 export {
@@ -43,10 +43,10 @@ export {
   epochName,
   EPOCHS_PREFIX,
   changeLogObjectName,
-  hourOfId,
+  getIdHour,
   isJoinedId,
-  segmentIdOf,
-  idBetween,
+  getSegmentId,
+  generateIdBetween,
   isBackdatedId,
   KEYS_PREFIX,
   markerName,
@@ -58,7 +58,7 @@ export {
   timestampPrefix,
   STORE_FILE,
   tableName,
-  timeOfId,
+  parseIdTime,
 } from './format/object-names.ts';
 export { type DecodedRows, decodeRowsPayload, rowMismatchError } from './format/rows-payload-reader.ts';
 export { encodeRowsPayload, type PayloadSections } from './format/rows-payload.ts';
@@ -111,7 +111,11 @@ export {
   listReusableObjects,
   protectFromPrune,
 } from './pending-deletion/concurrent-prune.ts';
-export { acknowledge, newClusterConfirmation, readAcknowledgements } from './cluster/acknowledgements.ts';
+export {
+  acknowledge,
+  buildNewClusterConfirmation,
+  readAcknowledgements,
+} from './cluster/acknowledgements.ts';
 export {
   readMonitoringRecord,
   updateMonitoringRecord,
@@ -204,7 +208,7 @@ export {
   SKEW_MS,
 } from './change-log/segment-header-summaries.ts';
 export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
-export { findHoles, formatRevisionSpan, spanOfSnapshot } from './change-log/change-log-holes.ts';
+export { findHoles, formatRevisionSpan, getSnapshotSpan } from './change-log/change-log-holes.ts';
 export {
   type Checkpoint,
   type Checkpoints,
@@ -220,10 +224,10 @@ export {
   type HistoryPiece,
   isObservation,
   isSegment,
-  lastRevisionOf,
-  lastWriteTime,
+  getLastRevision,
+  getLastWriteTime,
   listCheckpoints,
-  observedAtMs,
+  getObservationTimeMs,
   writtenByMs,
 } from './change-log/history-evidence.ts';
 export { readNewestSegments } from './change-log/newest-segments.ts';
@@ -307,7 +311,7 @@ export {
   type Replacement,
   findStillLostChunks,
 } from './damage/replaced-object-markers.ts';
-export { type DeletionTimings, deletionTimings, type RecoveredObject, type Store } from './store/store.ts';
+export { type DeletionTimings, getDeletionTimings, type RecoveredObject, type Store } from './store/store.ts';
 export { createDiskCache, type DiskCacheOptions, type ObjectCache } from './cache/disk-cache.ts';
 export { type CheckReport, readLastCheckReport, readCheckReport } from './check/check-reports.ts';
 export { checkStore, resolveClusterFolder } from './check/check-store.ts';
@@ -329,13 +333,13 @@ export {
 } from './keys/credential.ts';
 export {
   requireKeyFileMatchesDigest,
-  epochOfKeyFile,
+  parseKeyFileEpoch,
   KEY_FOLDER,
   type KeyFileFor,
   type KeyFileKind,
   readRecipientKinds,
   keyFileName,
-  labelOfKeyFile,
+  parseKeyFileLabel,
   type NamedKeyFile,
   decryptMasterKeys,
   openKeyFiles,
@@ -350,7 +354,7 @@ export {
   computeMac,
   needsOwnerError,
 } from './keys/key-ring.ts';
-export { addEpoch, createMasterBundle, type MasterBundle, ownerRing } from './keys/master-bundle.ts';
+export { addEpoch, createMasterBundle, type MasterBundle, createOwnerRing } from './keys/master-bundle.ts';
 export { parseRemovalMarkerName, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
 export {
   generateIdentity,

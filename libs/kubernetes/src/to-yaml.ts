@@ -27,11 +27,11 @@ function formatFieldValue(value: Json, indent: string): string {
 function formatItems(list: readonly Json[], indent: string): string {
   let text = '';
   for (const item of list) {
-    const deeper = `${indent}  `;
+    const childIndent = `${indent}  `;
     if (isObject(item) && Object.keys(item).length > 0)
-      text += `${indent}- ${formatFields(item, deeper).slice(deeper.length)}`;
+      text += `${indent}- ${formatFields(item, childIndent).slice(childIndent.length)}`;
     else if (Array.isArray(item) && item.length > 0)
-      text += `${indent}- ${formatItems(item as readonly Json[], deeper).slice(deeper.length)}`;
+      text += `${indent}- ${formatItems(item as readonly Json[], childIndent).slice(childIndent.length)}`;
     else text += `${indent}- ${formatScalar(item, indent)}\n`;
   }
   return text;

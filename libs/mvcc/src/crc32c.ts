@@ -17,11 +17,11 @@ const POLYNOMIAL = 0x82f63b78;
 export function combineCrc32c(crcA: number, crcB: number, lengthB: number): number {
   // Signed integers stay in registers, and unsigned ones above 2^31 do not.
   let crc = crcA | 0;
-  let rest = lengthB;
-  for (let place = 0; rest > 0; place++) {
-    const digit = rest & 0xff;
-    if (digit !== 0) crc = applyShiftTable(shiftTable(place, digit), crc);
-    rest = rest < 2 ** 31 ? rest >> 8 : Math.floor(rest / 256);
+  let remainingBits = lengthB;
+  for (let digitPosition = 0; remainingBits > 0; digitPosition++) {
+    const digit = remainingBits & 0xff;
+    if (digit !== 0) crc = applyShiftTable(getShiftTable(digitPosition, digit), crc);
+    remainingBits = remainingBits < 2 ** 31 ? remainingBits >> 8 : Math.floor(remainingBits / 256);
   }
   return (crc ^ crcB) >>> 0;
 }
@@ -30,9 +30,9 @@ export function combineCrc32c(crcA: number, crcB: number, lengthB: number): numb
 const tables = new Array<Int32Array | undefined>(7 * 256).fill(undefined);
 
 /** The table that multiplies by x^(8 · digit · 256^place). */
-function shiftTable(place: number, digit: number): Int32Array {
+function getShiftTable(place: number, digit: number): Int32Array {
   return (tables[place * 256 + digit] ??= buildMultiplicationTable(
-    powerOfX(8n * BigInt(digit) * 256n ** BigInt(place)),
+    computePowerOfX(8n * BigInt(digit) * 256n ** BigInt(place)),
   ));
 }
 
@@ -47,26 +47,26 @@ function applyShiftTable(table: Int32Array, crc: number): number {
 
 function buildMultiplicationTable(factor: number): Int32Array {
   const table = new Int32Array(1024);
-  const ofBit = new Int32Array(32);
+  const productsByBit = new Int32Array(32);
   // Bit 31 is x^0, and each lower bit is the previous power times x.
   for (let bit = 31, product = factor | 0; bit >= 0; bit--, product = multiplyByX(product))
-    ofBit[bit] = product;
+    productsByBit[bit] = product;
   for (let byte = 0; byte < 4; byte++) {
     for (let value = 1; value < 256; value++) {
-      const low = value & -value;
-      const bit = 31 - Math.clz32(low);
-      table[byte * 256 + value] = table[byte * 256 + value - low]! ^ ofBit[byte * 8 + bit]!;
+      const lowestBit = value & -value;
+      const bit = 31 - Math.clz32(lowestBit);
+      table[byte * 256 + value] = table[byte * 256 + value - lowestBit]! ^ productsByBit[byte * 8 + bit]!;
     }
   }
   return table;
 }
 
 /** x^n modulo the polynomial, by squaring. In the reversed notation bit 31 is x^0. */
-function powerOfX(n: bigint): number {
+function computePowerOfX(n: bigint): number {
   let result = 0x8000_0000;
   let square = 0x4000_0000;
-  for (let rest = n; rest > 0n; rest >>= 1n) {
-    if (rest & 1n) result = multiplyModPolynomial(result, square);
+  for (let remainingBits = n; remainingBits > 0n; remainingBits >>= 1n) {
+    if (remainingBits & 1n) result = multiplyModPolynomial(result, square);
     square = multiplyModPolynomial(square, square);
   }
   return result;

@@ -44,23 +44,27 @@ export function* hashKVInSteps(
   compactRevisions: readonly number[],
   knownPositions?: PositionSet,
 ): Steps<number[]> {
-  const newest = knownPositions ?? (yield* findNewestLiveRows(rows, revision));
+  const newestPositions = knownPositions ?? (yield* findNewestLiveRows(rows, revision));
   const crcs = compactRevisions.map(() => SEED);
   let position = 0;
   for (const batch of rows.batches()) {
     yield;
     const { f64, u32 } = batch;
     for (let i = 0; i < batch.count; i++, position++) {
-      const main = f64[i * ROW_F64 + MAIN]!;
-      if (main > revision) return crcs;
-      const at = i * ROW_U32;
-      for (let c = 0; c < crcs.length; c++) {
-        const compact = compactRevisions[c]!;
-        if (main <= compact) {
-          if (newest.count > 0 && !newest.has(position)) continue;
-          if (main === compact && u32[at + FLAGS]! & FLAG_TOMBSTONE) continue;
+      const mainRevision = f64[i * ROW_F64 + MAIN]!;
+      if (mainRevision > revision) return crcs;
+      const u32Offset = i * ROW_U32;
+      for (let compactionIndex = 0; compactionIndex < crcs.length; compactionIndex++) {
+        const compactRevision = compactRevisions[compactionIndex]!;
+        if (mainRevision <= compactRevision) {
+          if (newestPositions.count > 0 && !newestPositions.has(position)) continue;
+          if (mainRevision === compactRevision && u32[u32Offset + FLAGS]! & FLAG_TOMBSTONE) continue;
         }
-        crcs[c] = combineCrc32c(crcs[c]!, u32[at + CRC]!, u32[at + LENGTH]!);
+        crcs[compactionIndex] = combineCrc32c(
+          crcs[compactionIndex]!,
+          u32[u32Offset + CRC]!,
+          u32[u32Offset + LENGTH]!,
+        );
       }
     }
   }
@@ -109,9 +113,9 @@ function* markNewestRows(
   pass: number,
   passes: number,
 ): Steps<number> {
-  const lows = new Uint32Array(slots);
-  const highs = new Uint32Array(slots);
-  const newest = new Uint32Array(slots); // position + 1; 0 is a free slot
+  const lowHashes = new Uint32Array(slots);
+  const highHashes = new Uint32Array(slots);
+  const newestRows = new Uint32Array(slots); // position + 1; 0 is a free slot
   const mask = slots - 1;
   let count = 0;
   let position = -1;
@@ -121,19 +125,20 @@ function* markNewestRows(
     for (let i = 0; i < batch.count; i++) {
       position++;
       if (f64[i * ROW_F64 + MAIN]! > revision) return count;
-      const low = u32[i * ROW_U32 + KEY_LOW]!;
-      const high = u32[i * ROW_U32 + KEY_HIGH]!;
-      if (passes > 1 && high % passes !== pass) continue;
-      let slot = low & mask;
-      while (newest[slot] !== 0 && (lows[slot] !== low || highs[slot] !== high)) slot = (slot + 1) & mask;
-      const olderPosition = newest[slot]! - 1;
+      const lowBits = u32[i * ROW_U32 + KEY_LOW]!;
+      const highBits = u32[i * ROW_U32 + KEY_HIGH]!;
+      if (passes > 1 && highBits % passes !== pass) continue;
+      let slot = lowBits & mask;
+      while (newestRows[slot] !== 0 && (lowHashes[slot] !== lowBits || highHashes[slot] !== highBits))
+        slot = (slot + 1) & mask;
+      const olderPosition = newestRows[slot]! - 1;
       if (olderPosition >= 0 && bits[olderPosition >>> 3]! & (1 << (olderPosition & 7))) {
         bits[olderPosition >>> 3]! &= ~(1 << (olderPosition & 7));
         count--;
       }
-      lows[slot] = low;
-      highs[slot] = high;
-      newest[slot] = position + 1;
+      lowHashes[slot] = lowBits;
+      highHashes[slot] = highBits;
+      newestRows[slot] = position + 1;
       if (!(u32[i * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE)) {
         bits[position >>> 3]! |= 1 << (position & 7);
         count++;

@@ -8,9 +8,9 @@ export { MvccError } from './errors.ts';
 export { hashKV, hashKVInSteps, findNewestLiveRows, type PositionSet } from './hash-kv.ts';
 export { createKeyHasher, type KeyHasher, KeyMap } from './key-hash.ts';
 export {
-  emptyFields,
+  createEmptyFields,
   findUserKey,
-  keyValueSize,
+  computeKeyValueSize,
   parseCanonicalKeyValue,
   writeKeyValue,
   type KeyValueFields,

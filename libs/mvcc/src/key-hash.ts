@@ -23,22 +23,26 @@ export function createKeyHasher(seed: Uint8Array = randomBytes(16)): KeyHasher {
     low: 0,
     high: 0,
     hash(bytes, start, end) {
-      let a = seedA ^ (end - start);
-      let b = seedB;
-      let at = start;
-      for (; at + 4 <= end; at += 4) {
-        const word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-        a = Math.imul(a ^ word, seedC);
-        b = Math.imul(b ^ rotateLeft(word, 16), seedD);
-        a = rotateLeft(a, 13) + b;
-        b = rotateLeft(b, 17) ^ a;
+      let hashA = seedA ^ (end - start);
+      let hashB = seedB;
+      let offset = start;
+      for (; offset + 4 <= end; offset += 4) {
+        const word =
+          bytes[offset]! |
+          (bytes[offset + 1]! << 8) |
+          (bytes[offset + 2]! << 16) |
+          (bytes[offset + 3]! << 24);
+        hashA = Math.imul(hashA ^ word, seedC);
+        hashB = Math.imul(hashB ^ rotateLeft(word, 16), seedD);
+        hashA = rotateLeft(hashA, 13) + hashB;
+        hashB = rotateLeft(hashB, 17) ^ hashA;
       }
-      for (; at < end; at++) {
-        a = Math.imul(a ^ bytes[at]!, seedC);
-        b = rotateLeft(Math.imul(b ^ a, seedD), 15) + a;
+      for (; offset < end; offset++) {
+        hashA = Math.imul(hashA ^ bytes[offset]!, seedC);
+        hashB = rotateLeft(Math.imul(hashB ^ hashA, seedD), 15) + hashA;
       }
-      this.low = finalizeHash(a ^ rotateLeft(b, 9)) >>> 0;
-      this.high = finalizeHash(b + Math.imul(a, 0x9e3779b1)) >>> 0;
+      this.low = finalizeHash(hashA ^ rotateLeft(hashB, 9)) >>> 0;
+      this.high = finalizeHash(hashB + Math.imul(hashA, 0x9e3779b1)) >>> 0;
     },
   };
 }
@@ -79,9 +83,9 @@ function rotateLeft(x: number, bits: number): number {
 }
 
 function finalizeHash(x: number): number {
-  let h = x ^ (x >>> 16);
-  h = Math.imul(h, 0x85ebca6b);
-  h ^= h >>> 13;
-  h = Math.imul(h, 0xc2b2ae35);
-  return h ^ (h >>> 16);
+  let mixedHash = x ^ (x >>> 16);
+  mixedHash = Math.imul(mixedHash, 0x85ebca6b);
+  mixedHash ^= mixedHash >>> 13;
+  mixedHash = Math.imul(mixedHash, 0xc2b2ae35);
+  return mixedHash ^ (mixedHash >>> 16);
 }

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import {
-  emptyFields,
+  createEmptyFields,
   findUserKey,
-  keyValueSize,
+  computeKeyValueSize,
   parseCanonicalKeyValue,
   writeKeyValue,
 } from './key-value.ts';
@@ -39,18 +39,18 @@ const concatBytes = (...parts: readonly (readonly number[])[]): Uint8Array => Ui
 const a = Uint8Array.of(0x61);
 
 function isCanonical(bytes: Uint8Array): boolean {
-  return parseCanonicalKeyValue(bytes, 0, bytes.length, emptyFields());
+  return parseCanonicalKeyValue(bytes, 0, bytes.length, createEmptyFields());
 }
 
 /** Parses the bytes and writes the fields again. Returns undefined if the bytes are not canonical. */
 function rewritten(bytes: Uint8Array, start: number, end: number): Buffer | undefined {
-  const fields = emptyFields();
+  const fields = createEmptyFields();
   if (!parseCanonicalKeyValue(bytes, start, end, fields)) return undefined;
   const key = bytes.subarray(fields.keyStart, fields.keyEnd);
   const value = bytes.subarray(fields.valueStart, fields.valueEnd);
   const out = Buffer.alloc(end - start + 64, 0xee);
   const written = writeKeyValue(out, 5, key, fields, value);
-  expect(written - 5).toBe(keyValueSize(fields, key.length, value.length));
+  expect(written - 5).toBe(computeKeyValueSize(fields, key.length, value.length));
   expect(out.subarray(written).every((byte) => byte === 0xee)).toBe(true);
   return out.subarray(5, written);
 }
@@ -108,7 +108,7 @@ describe('a canonical KeyValue', () => {
           new Array<number>(around).fill(0xff),
         );
         const end = bytes.length - around;
-        const fields = emptyFields();
+        const fields = createEmptyFields();
         // Values from an earlier parse must be overwritten.
         fields.lease = 99n;
         fields.version = fields.createRevision = fields.modRevision = 99;
@@ -183,7 +183,7 @@ describe('a canonical KeyValue', () => {
     expect(isCanonical(whole)).toBe(true);
     const fieldEnds = [0, 3, 6, 9, whole.length];
     for (let end = 0; end < whole.length; end++) {
-      expect(parseCanonicalKeyValue(whole, 0, end, emptyFields())).toBe(fieldEnds.includes(end));
+      expect(parseCanonicalKeyValue(whole, 0, end, createEmptyFields())).toBe(fieldEnds.includes(end));
     }
     expect(isCanonical(concatBytes(text(KEY, a), [0x2a, 0x7f, 0x61]))).toBe(false);
   });

@@ -23,7 +23,7 @@ const VALUE = 0x2a;
 const LEASE = 0x30;
 const NO_LEASE = 0n;
 
-export function emptyFields(): KeyValueFields {
+export function createEmptyFields(): KeyValueFields {
   return {
     keyStart: 0,
     keyEnd: 0,
@@ -48,28 +48,28 @@ export function parseCanonicalKeyValue(
   fields: KeyValueFields,
 ): boolean {
   resetFields(fields, start);
-  const at = { position: start, end };
+  const cursor = { position: start, end };
   let lastTag = 0;
-  while (at.position < end) {
-    const tag = bytes[at.position++]!;
+  while (cursor.position < end) {
+    const tag = bytes[cursor.position++]!;
     if (tag <= lastTag) return false;
     lastTag = tag;
     if (tag === KEY || tag === VALUE) {
-      const length = readVarint(bytes, at);
-      if (length <= 0 || length > end - at.position) return false;
+      const length = readVarint(bytes, cursor);
+      if (length <= 0 || length > end - cursor.position) return false;
       if (tag === KEY) {
-        fields.keyStart = at.position;
-        fields.keyEnd = at.position + length;
+        fields.keyStart = cursor.position;
+        fields.keyEnd = cursor.position + length;
       } else {
-        fields.valueStart = at.position;
-        fields.valueEnd = at.position + length;
+        fields.valueStart = cursor.position;
+        fields.valueEnd = cursor.position + length;
       }
-      at.position += length;
+      cursor.position += length;
     } else if (tag === LEASE) {
-      fields.lease = readVarint64(bytes, at);
+      fields.lease = readVarint64(bytes, cursor);
       if (fields.lease <= NO_LEASE) return false;
     } else {
-      const value = readVarint(bytes, at);
+      const value = readVarint(bytes, cursor);
       if (value <= 0) return false;
       if (tag === CREATE_REVISION) fields.createRevision = value;
       else if (tag === MOD_REVISION) fields.modRevision = value;
@@ -77,7 +77,7 @@ export function parseCanonicalKeyValue(
       else return false;
     }
   }
-  return at.position === end;
+  return cursor.position === end;
 }
 
 /**
@@ -94,22 +94,22 @@ export function findUserKey(
 ): boolean {
   fields.keyStart = start;
   fields.keyEnd = start;
-  const at = { position: start, end };
-  while (at.position < end) {
-    const tag = readVarint(bytes, at);
+  const cursor = { position: start, end };
+  while (cursor.position < end) {
+    const tag = readVarint(bytes, cursor);
     if (tag < 0) return false;
     const wireType = tag % 8;
     if (wireType === 0) {
-      if (!skipVarint(bytes, at)) return false;
+      if (!skipVarint(bytes, cursor)) return false;
     } else if (wireType === 2) {
-      const length = readVarint(bytes, at);
-      if (length < 0 || length > end - at.position) return false;
+      const length = readVarint(bytes, cursor);
+      if (length < 0 || length > end - cursor.position) return false;
       if (tag === KEY) {
-        fields.keyStart = at.position;
-        fields.keyEnd = at.position + length;
+        fields.keyStart = cursor.position;
+        fields.keyEnd = cursor.position + length;
         return true;
       }
-      at.position += length;
+      cursor.position += length;
     } else {
       return false;
     }
@@ -118,18 +118,18 @@ export function findUserKey(
 }
 
 /** The size that `writeKeyValue` will need. */
-export function keyValueSize(
+export function computeKeyValueSize(
   fields: { createRevision: number; modRevision: number; version: number; lease: bigint },
   keySize: number,
   valueSize: number,
 ): number {
   return (
-    (keySize === 0 ? 0 : 1 + varintSize(keySize) + keySize) +
-    (fields.createRevision === 0 ? 0 : 1 + varintSize(fields.createRevision)) +
-    (fields.modRevision === 0 ? 0 : 1 + varintSize(fields.modRevision)) +
-    (fields.version === 0 ? 0 : 1 + varintSize(fields.version)) +
-    (valueSize === 0 ? 0 : 1 + varintSize(valueSize) + valueSize) +
-    (fields.lease === NO_LEASE ? 0 : 1 + varint64Size(fields.lease))
+    (keySize === 0 ? 0 : 1 + computeVarintSize(keySize) + keySize) +
+    (fields.createRevision === 0 ? 0 : 1 + computeVarintSize(fields.createRevision)) +
+    (fields.modRevision === 0 ? 0 : 1 + computeVarintSize(fields.modRevision)) +
+    (fields.version === 0 ? 0 : 1 + computeVarintSize(fields.version)) +
+    (valueSize === 0 ? 0 : 1 + computeVarintSize(valueSize) + valueSize) +
+    (fields.lease === NO_LEASE ? 0 : 1 + computeVarint64Size(fields.lease))
   );
 }
 
@@ -141,41 +141,41 @@ export function writeKeyValue(
   numbers: { createRevision: number; modRevision: number; version: number; lease: bigint },
   value: Uint8Array,
 ): number {
-  let at = offset;
+  let writeOffset = offset;
   if (key.length > 0) {
-    output[at++] = KEY;
-    at = writeVarint(output, at, key.length);
-    output.set(key, at);
-    at += key.length;
+    output[writeOffset++] = KEY;
+    writeOffset = writeVarint(output, writeOffset, key.length);
+    output.set(key, writeOffset);
+    writeOffset += key.length;
   }
   if (numbers.createRevision !== 0) {
-    output[at++] = CREATE_REVISION;
-    at = writeVarint(output, at, numbers.createRevision);
+    output[writeOffset++] = CREATE_REVISION;
+    writeOffset = writeVarint(output, writeOffset, numbers.createRevision);
   }
   if (numbers.modRevision !== 0) {
-    output[at++] = MOD_REVISION;
-    at = writeVarint(output, at, numbers.modRevision);
+    output[writeOffset++] = MOD_REVISION;
+    writeOffset = writeVarint(output, writeOffset, numbers.modRevision);
   }
   if (numbers.version !== 0) {
-    output[at++] = VERSION;
-    at = writeVarint(output, at, numbers.version);
+    output[writeOffset++] = VERSION;
+    writeOffset = writeVarint(output, writeOffset, numbers.version);
   }
   if (value.length > 0) {
-    output[at++] = VALUE;
-    at = writeVarint(output, at, value.length);
-    output.set(value, at);
-    at += value.length;
+    output[writeOffset++] = VALUE;
+    writeOffset = writeVarint(output, writeOffset, value.length);
+    output.set(value, writeOffset);
+    writeOffset += value.length;
   }
   if (numbers.lease !== NO_LEASE) {
-    output[at++] = LEASE;
-    let rest = BigInt.asUintN(64, numbers.lease);
-    while (rest > 0x7fn) {
-      output[at++] = Number(rest & 0x7fn) | 0x80;
-      rest >>= 7n;
+    output[writeOffset++] = LEASE;
+    let remainingBits = BigInt.asUintN(64, numbers.lease);
+    while (remainingBits > 0x7fn) {
+      output[writeOffset++] = Number(remainingBits & 0x7fn) | 0x80;
+      remainingBits >>= 7n;
     }
-    output[at++] = Number(rest);
+    output[writeOffset++] = Number(remainingBits);
   }
-  return at;
+  return writeOffset;
 }
 
 function resetFields(fields: KeyValueFields, start: number): void {
@@ -224,25 +224,26 @@ function readVarint64(bytes: Uint8Array, at: Cursor): bigint {
   return -1n;
 }
 
-function varintSize(value: number): number {
+function computeVarintSize(value: number): number {
   let size = 1;
-  for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) size++;
+  for (let remainingBits = value; remainingBits >= 128; remainingBits = Math.floor(remainingBits / 128))
+    size++;
   return size;
 }
 
-function varint64Size(value: bigint): number {
+function computeVarint64Size(value: bigint): number {
   let size = 1;
-  for (let rest = BigInt.asUintN(64, value); rest > 0x7fn; rest >>= 7n) size++;
+  for (let remainingBits = BigInt.asUintN(64, value); remainingBits > 0x7fn; remainingBits >>= 7n) size++;
   return size;
 }
 
 function writeVarint(output: Uint8Array, offset: number, value: number): number {
-  let at = offset;
-  let rest = value;
-  while (rest >= 128) {
-    output[at++] = (rest % 128) | 0x80;
-    rest = Math.floor(rest / 128);
+  let writeOffset = offset;
+  let remainingBits = value;
+  while (remainingBits >= 128) {
+    output[writeOffset++] = (remainingBits % 128) | 0x80;
+    remainingBits = Math.floor(remainingBits / 128);
   }
-  output[at++] = rest;
-  return at;
+  output[writeOffset++] = remainingBits;
+  return writeOffset;
 }

@@ -80,18 +80,18 @@ export class LiveKeys {
    */
   compare(actual: LiveKeys): KeyDifferences {
     const isAlive = (state: number): boolean => (state & (OCCUPIED | TOMBSTONE)) === OCCUPIED;
-    let [onlyHere, changed, inBoth] = [0, 0, 0];
+    let [onlyHereCount, changedCount, sharedCount] = [0, 0, 0];
     for (const [slot, state] of this.#state.entries()) {
       if (!isAlive(state)) continue;
       const actualState = actual.#state[actual.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
-      if (!isAlive(actualState)) onlyHere++;
+      if (!isAlive(actualState)) onlyHereCount++;
       else {
-        inBoth++;
-        if (actualState !== state) changed++;
+        sharedCount++;
+        if (actualState !== state) changedCount++;
       }
     }
-    const aliveThere = actual.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);
-    return { onlyHere, onlyThere: aliveThere - inBoth, changed };
+    const actualLiveCount = actual.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);
+    return { onlyHere: onlyHereCount, onlyThere: actualLiveCount - sharedCount, changed: changedCount };
   }
 
   #findSlot(low: number, high: number): number {
@@ -104,7 +104,13 @@ export class LiveKeys {
   }
 
   #grow(): void {
-    const [low, high, main, sub, state] = [this.#low, this.#high, this.#main, this.#sub, this.#state];
+    const [lowHashes, highHashes, mainRevisions, subRevisions, state] = [
+      this.#low,
+      this.#high,
+      this.#main,
+      this.#sub,
+      this.#state,
+    ];
     const slots = state.length * 2;
     this.#low = new Uint32Array(slots);
     this.#high = new Uint32Array(slots);
@@ -113,11 +119,11 @@ export class LiveKeys {
     this.#state = new Uint32Array(slots);
     for (let i = 0; i < state.length; i++) {
       if (state[i] === 0) continue;
-      const slot = this.#findSlot(low[i]!, high[i]!);
-      this.#low[slot] = low[i]!;
-      this.#high[slot] = high[i]!;
-      this.#main[slot] = main[i]!;
-      this.#sub[slot] = sub[i]!;
+      const slot = this.#findSlot(lowHashes[i]!, highHashes[i]!);
+      this.#low[slot] = lowHashes[i]!;
+      this.#high[slot] = highHashes[i]!;
+      this.#main[slot] = mainRevisions[i]!;
+      this.#sub[slot] = subRevisions[i]!;
       this.#state[slot] = state[i]!;
     }
   }

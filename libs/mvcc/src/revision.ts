@@ -28,11 +28,11 @@ export function isRevisionKey(bytes: Uint8Array, start: number, end: number): bo
  * @throws MvccError `mvcc.bad-revision` above 2^53 - 1.
  */
 export function readMainRevision(bytes: Uint8Array, start: number): number {
-  const high = readU32(bytes, start);
-  if (high > MAX_HIGH_WORD) {
+  const highBits = readU32(bytes, start);
+  if (highBits > MAX_HIGH_WORD) {
     throw new MvccError('mvcc.bad-revision', 'a row has a main revision above 2^53');
   }
-  return high * 0x1_0000_0000 + readU32(bytes, start + 4);
+  return highBits * 0x1_0000_0000 + readU32(bytes, start + 4);
 }
 
 /**

@@ -91,7 +91,7 @@ export class RowLog {
   constructor(options: RowLogOptions) {
     this.#memoryBlocks = Math.max(0, Math.floor((options.memoryRows ?? 16 * BLOCK_ROWS) / BLOCK_ROWS));
     this.#openSpill = options.openSpill;
-    this.#tail = newBlock();
+    this.#tail = createBlock();
   }
 
   /**
@@ -143,14 +143,14 @@ export class RowLog {
   /** Copies rows `[start, start + count)` to `offset` of `output`. */
   readInto(start: number, count: number, output: Uint8Array, offset: number): void {
     let row = start;
-    let at = offset;
+    let writeOffset = offset;
     while (row < start + count) {
       const block = Math.floor(row / BLOCK_ROWS);
-      const inBlock = row - block * BLOCK_ROWS;
-      const take = Math.min(start + count - row, BLOCK_ROWS - inBlock);
-      this.#copy(block, inBlock, take, output, at);
-      row += take;
-      at += take * ROW_BYTES;
+      const rowInBlock = row - block * BLOCK_ROWS;
+      const rowsToRead = Math.min(start + count - row, BLOCK_ROWS - rowInBlock);
+      this.#copy(block, rowInBlock, rowsToRead, output, writeOffset);
+      row += rowsToRead;
+      writeOffset += rowsToRead * ROW_BYTES;
     }
   }
 
@@ -164,7 +164,7 @@ export class RowLog {
     const block = this.#count / BLOCK_ROWS - 1;
     if (this.#blocks.length < this.#memoryBlocks) {
       this.#blocks.push(this.#tail);
-      this.#tail = newBlock();
+      this.#tail = createBlock();
     } else {
       this.#spill ??= this.#openSpill();
       const position = (block - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES;
@@ -174,15 +174,15 @@ export class RowLog {
   }
 
   #copy(block: number, inBlock: number, count: number, output: Uint8Array, offset: number): void {
-    const from = inBlock * ROW_BYTES;
+    const startOffset = inBlock * ROW_BYTES;
     const size = count * ROW_BYTES;
     const cachedBlock =
       this.#blocks[block] ?? (block * BLOCK_ROWS === this.#count - this.#tailCount ? this.#tail : undefined);
     if (cachedBlock !== undefined) {
-      output.set(cachedBlock.bytes.subarray(from, from + size), offset);
+      output.set(cachedBlock.bytes.subarray(startOffset, startOffset + size), offset);
       return;
     }
-    const position = (block - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + from;
+    const position = (block - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + startOffset;
     readFully(this.#spill!, output.subarray(offset, offset + size), position);
   }
 }
@@ -191,7 +191,7 @@ function throwReadOnly(): never {
   throw new Error('a shared row log is read-only');
 }
 
-function newBlock(): RowBatch {
+function createBlock(): RowBatch {
   return createRowBatch(new SharedArrayBuffer(BLOCK_ROWS * ROW_BYTES), 0, BLOCK_ROWS);
 }
 
@@ -239,10 +239,10 @@ export class RowRuns implements RowSequence {
   }
 
   add(start: number, count: number): void {
-    const last = this.#runs - 1;
+    const lastIndex = this.#runs - 1;
     this.#rows += count;
-    if (last >= 0 && this.#starts[last]! + this.#counts[last]! === start) {
-      this.#counts[last]! += count;
+    if (lastIndex >= 0 && this.#starts[lastIndex]! + this.#counts[lastIndex]! === start) {
+      this.#counts[lastIndex]! += count;
       return;
     }
     if (this.#runs === this.#starts.length) this.#grow();
@@ -259,11 +259,11 @@ export class RowRuns implements RowSequence {
       let start = this.#starts[run]!;
       let rowsLeft = this.#counts[run]!;
       while (rowsLeft > 0) {
-        const take = Math.min(rowsLeft, BLOCK_ROWS - filledRows);
-        this.#log.readInto(start, take, bytes, filledRows * ROW_BYTES);
-        filledRows += take;
-        start += take;
-        rowsLeft -= take;
+        const rowsToRead = Math.min(rowsLeft, BLOCK_ROWS - filledRows);
+        this.#log.readInto(start, rowsToRead, bytes, filledRows * ROW_BYTES);
+        filledRows += rowsToRead;
+        start += rowsToRead;
+        rowsLeft -= rowsToRead;
         if (filledRows === BLOCK_ROWS) {
           yield createRowBatch(buffer, 0, filledRows);
           filledRows = 0;
@@ -274,11 +274,11 @@ export class RowRuns implements RowSequence {
   }
 
   #grow(): void {
-    const starts = new Uint32Array(Math.max(16, this.#starts.length * 2));
+    const grownStarts = new Uint32Array(Math.max(16, this.#starts.length * 2));
     const counts = new Uint32Array(Math.max(16, this.#starts.length * 2));
-    starts.set(this.#starts);
+    grownStarts.set(this.#starts);
     counts.set(this.#counts);
-    this.#starts = starts;
+    this.#starts = grownStarts;
     this.#counts = counts;
   }
 }

@@ -21,8 +21,8 @@ export class StatusHash {
   /** Adds rows by their stored CRCs, without reading their bytes. */
   addRows(rows: RowSequence): this {
     for (const { u32, count } of rows.batches()) {
-      for (let at = 0; at < count * ROW_U32; at += ROW_U32) {
-        this.#crc = combineCrc32c(this.#crc, u32[at + CRC]!, u32[at + LENGTH]!);
+      for (let offset = 0; offset < count * ROW_U32; offset += ROW_U32) {
+        this.#crc = combineCrc32c(this.#crc, u32[offset + CRC]!, u32[offset + LENGTH]!);
       }
     }
     return this;

@@ -7,7 +7,13 @@ import {
 } from '@etcd-kloset/jobs/webhooks';
 import { type ChannelSecrets, type ChannelSettings } from './channel-settings.ts';
 import { combineIncidents, describeEvent, truncate } from './message.ts';
-import { buildDedupKey, pagerDutyResolve, pagerDutyTrigger, slackMessage, teamsMessage } from './payloads.ts';
+import {
+  buildDedupKey,
+  buildPagerDutyResolve,
+  buildPagerDutyTrigger,
+  buildSlackMessage,
+  buildTeamsMessage,
+} from './payloads.ts';
 import { sendEmail } from './send-email.ts';
 import { type NotifiedIncident } from './state.ts';
 
@@ -30,7 +36,9 @@ export class Channel {
     // A repeated attempt has the same id, so that receivers can drop it.
     const id = `${dedupKey}/${isResolution ? 'resolved' : data.severity}`;
     const event = makeEvent(isResolution ? 'problem.resolved' : 'problem.opened', data, { id, source });
-    await (format === 'pagerduty' ? this.#page(event, dedupKey, isResolution) : this.sendEvent(event));
+    await (format === 'pagerduty'
+      ? this.#sendToPagerDuty(event, dedupKey, isResolution)
+      : this.sendEvent(event));
   }
 
   /** Sends one event. PagerDuty ignores it, because it tracks only incidents. */
@@ -45,9 +53,9 @@ export class Channel {
         return;
       }
       case 'slack':
-        return this.#post(secrets, slackMessage(message), signal, readSlackFailure);
+        return this.#post(secrets, buildSlackMessage(message), signal, readSlackFailure);
       case 'teams':
-        return this.#post(secrets, teamsMessage(message), signal, readTeamsFailure);
+        return this.#post(secrets, buildTeamsMessage(message), signal, readTeamsFailure);
       case 'email':
         return sendEmail(settings, secrets, event, message, signal);
       case 'heartbeat':
@@ -71,10 +79,15 @@ export class Channel {
     const event = makeEvent('webhook.test', { webhook, requestedBy }, { source });
     if (format !== 'pagerduty') return this.sendEvent(event, signal);
     for (const isResolution of [false, true])
-      await this.#page(event, buildDedupKey(source, `webhook.test/${webhook}`), isResolution, signal);
+      await this.#sendToPagerDuty(
+        event,
+        buildDedupKey(source, `webhook.test/${webhook}`),
+        isResolution,
+        signal,
+      );
   }
 
-  async #page(
+  async #sendToPagerDuty(
     event: CloudEvent,
     dedupKey: string,
     isResolution: boolean,
@@ -82,8 +95,8 @@ export class Channel {
   ): Promise<void> {
     const secrets = this.#settings.readSecrets();
     const body = isResolution
-      ? pagerDutyResolve(dedupKey)
-      : pagerDutyTrigger(event, dedupKey, describeEvent(event, this.#settings.publicUrl));
+      ? buildPagerDutyResolve(dedupKey)
+      : buildPagerDutyTrigger(event, dedupKey, describeEvent(event, this.#settings.publicUrl));
     await this.#post(secrets, { routing_key: secrets.routingKey, ...body }, signal);
   }
 

@@ -57,34 +57,36 @@ export function compareIncidents(
   channel: ChannelSettings,
   notifiedIncidents: readonly NotifiedIncident[],
 ): Change[] {
-  const occurrenceOf = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
-  const current = listCurrentIncidents(situation, channel);
-  const currentOccurrences = new Set(current.map(occurrenceOf));
+  const getOccurrenceKey = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
+  const currentIncidents = listCurrentIncidents(situation, channel);
+  const currentOccurrences = new Set(currentIncidents.map(getOccurrenceKey));
   const openOccurrences = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
   // While the labels of a cluster cannot be read, it may still belong to the channel.
   const mayStillConcern = (incident: NotifiedIncident): boolean =>
     channel.selects !== undefined &&
-    openOccurrences.has(occurrenceOf(incident)) &&
+    openOccurrences.has(getOccurrenceKey(incident)) &&
     incident.data.clusters.some((cluster) => !situation.labels.has(cluster));
-  const resolved = notifiedIncidents.filter(
-    (each) => !currentOccurrences.has(occurrenceOf(each)) && !mayStillConcern(each),
+  const resolvedIncidents = notifiedIncidents.filter(
+    (each) => !currentOccurrences.has(getOccurrenceKey(each)) && !mayStillConcern(each),
   );
   const notifiedByOccurrence = new Map(
-    notifiedIncidents.map((incident) => [occurrenceOf(incident), incident]),
+    notifiedIncidents.map((incident) => [getOccurrenceKey(incident), incident]),
   );
-  const openedIncidents = current.flatMap((incident) => {
-    const before = notifiedByOccurrence.get(occurrenceOf(incident));
-    if (before === undefined) return [incident];
-    const isNews = before.isUnconfirmed === true || rank(incident.data.severity) < rank(before.data.severity);
-    return isNews ? [{ ...incident, dedupKey: before.dedupKey }] : [];
+  const openedIncidents = currentIncidents.flatMap((incident) => {
+    const notifiedIncident = notifiedByOccurrence.get(getOccurrenceKey(incident));
+    if (notifiedIncident === undefined) return [incident];
+    const isNews =
+      notifiedIncident.isUnconfirmed === true ||
+      rankSeverity(incident.data.severity) < rankSeverity(notifiedIncident.data.severity);
+    return isNews ? [{ ...incident, dedupKey: notifiedIncident.dedupKey }] : [];
   });
   return [
-    ...resolved.map((incident) => ({ incident, isResolution: true })),
+    ...resolvedIncidents.map((incident) => ({ incident, isResolution: true })),
     ...openedIncidents.map((incident) => ({ incident, isResolution: false })),
   ];
 }
 
-function rank(severity: Severity): number {
+function rankSeverity(severity: Severity): number {
   return SEVERITIES.indexOf(severity);
 }
 

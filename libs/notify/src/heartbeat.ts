@@ -23,15 +23,17 @@ export function describeHeartbeat(
   const coveredClusters = new Set(
     [...labels].flatMap(([name, clusterLabels]) => (channel.selects?.(clusterLabels) === false ? [] : name)),
   );
-  const unconfirmed = list.unconfirmed.filter(({ cluster }) => coveredClusters.has(cluster));
-  if (list.hasUnknownClusters === true || unconfirmed.some(({ status }) => status === 'unknown'))
+  const unconfirmedClusters = list.unconfirmed.filter(({ cluster }) => coveredClusters.has(cluster));
+  if (list.hasUnknownClusters === true || unconfirmedClusters.some(({ status }) => status === 'unknown'))
     return undefined;
   if (coveredClusters.size === 0) return { kind: 'fail', text: 'No cluster matches this heartbeat.' };
   const warnings = problems.filter(({ severity, endedAt }) => severity !== 'info' && endedAt === undefined);
   const sentences = [
     `Clusters checked: ${coveredClusters.size}.`,
     warnings.length === 0 ? 'None has a problem.' : `Problems that are not critical: ${warnings.length}.`,
-    ...(unconfirmed.length === 0 ? [] : [`Clusters that are starting: ${unconfirmed.length}.`]),
+    ...(unconfirmedClusters.length === 0
+      ? []
+      : [`Clusters that are starting: ${unconfirmedClusters.length}.`]),
   ];
   return { kind: 'success', text: sentences.join(' ') };
 }

@@ -32,7 +32,7 @@ export function describeEvent(event: CloudEvent, publicUrl: string | undefined):
     title: `[${status.toUpperCase()}] ${summary}`,
     summary,
     details: truncate(printable(lines.filter((line) => line !== undefined).join('\n')), MAX_DETAILS),
-    link: publicUrl && `${publicUrl.replace(/\/$/, '')}/#${consolePath(data)}`,
+    link: publicUrl && `${publicUrl.replace(/\/$/, '')}/#${buildConsolePath(data)}`,
   };
 }
 
@@ -40,14 +40,16 @@ function listIncidentDetails(
   { clusters, since, cause, consequences, remedy, command }: EventData<'problem.opened'>,
   isResolution: boolean,
 ): (string | undefined)[] {
-  const affected = clusters.length > 1 ? truncate(`Clusters: ${formatList(clusters, 20)}.`, 600) : undefined;
-  if (isResolution) return [`The problem began at ${formatTime(since)}, and is no longer open.`, affected];
+  const clustersLine =
+    clusters.length > 1 ? truncate(`Clusters: ${formatList(clusters, 20)}.`, 600) : undefined;
+  if (isResolution)
+    return [`The problem began at ${formatTime(since)}, and is no longer open.`, clustersLine];
   return [
     truncate(cause, MAX_CAUSE),
     consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,
     remedy,
     command && describeRecoveryCommand(command),
-    affected,
+    clustersLine,
   ];
 }
 
@@ -55,25 +57,28 @@ function listIncidentDetails(
 export function combineIncidents(
   incidents: readonly EventData<'problem.opened'>[],
 ): EventData<'problem.opened'> {
-  const [first, ...otherIncidents] = incidents as [
+  const [firstIncident, ...otherIncidents] = incidents as [
     EventData<'problem.opened'>,
     ...EventData<'problem.opened'>[],
   ];
-  const example = first.clusters.length === 1 ? `For example, in ${first.clusters[0]!}` : 'For example';
+  const example =
+    firstIncident.clusters.length === 1 ? `For example, in ${firstIncident.clusters[0]!}` : 'For example';
   return {
-    ...first,
-    store: otherIncidents.every(({ store }) => store === first.store) ? first.store : undefined,
+    ...firstIncident,
+    store: otherIncidents.every(({ store }) => store === firstIncident.store)
+      ? firstIncident.store
+      : undefined,
     clusters: [...new Set(incidents.flatMap(({ clusters }) => clusters))],
-    cause: otherIncidents.every(({ cause }) => cause === first.cause)
-      ? first.cause
-      : `${example}: ${first.cause}`,
+    cause: otherIncidents.every(({ cause }) => cause === firstIncident.cause)
+      ? firstIncident.cause
+      : `${example}: ${firstIncident.cause}`,
   };
 }
 
-function consolePath(data: CloudEvent['data']): string {
-  const clusterPath = (name: string): string => `/clusters/${encodeURIComponent(name.toWellFormed())}`;
-  if ('problem' in data) return data.clusters.length === 1 ? clusterPath(data.clusters[0]!) : '/';
-  if ('cluster' in data) return clusterPath(data.cluster);
+function buildConsolePath(data: CloudEvent['data']): string {
+  const buildClusterPath = (name: string): string => `/clusters/${encodeURIComponent(name.toWellFormed())}`;
+  if ('problem' in data) return data.clusters.length === 1 ? buildClusterPath(data.clusters[0]!) : '/';
+  if ('cluster' in data) return buildClusterPath(data.cluster);
   return 'store' in data ? `/stores/${data.store}` : '/events';
 }
 

@@ -56,14 +56,14 @@ export class Notifier {
     const { list, channels } = round;
     const loadedState = await this.#store.load();
     let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list };
-    const inOrder = createLimiter(1);
-    const save = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
+    const runSerially = createLimiter(1);
+    const saveState = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
       // The clock makes the revision exceed that of a copy which could not be loaded.
       const revision = isChanged ? Math.max(state.revision + 1, Date.parse(list.time)) : state.revision;
       state = { list, revision, channels: channelStates };
-      return inOrder(() => this.#store.save(state));
+      return runSerially(() => this.#store.save(state));
     };
-    await save(fingerprint(loadedState?.list) !== fingerprint(list));
+    await saveState(computeFingerprint(loadedState?.list) !== computeFingerprint(list));
     const results = await Promise.all(
       channels.map((settings) =>
         settings.format === 'heartbeat'
@@ -73,7 +73,7 @@ export class Notifier {
               settings,
               findChannelState(state, settings.name),
               signal,
-              (next, isChanged) => save(isChanged, { ...state.channels, [settings.name]: next }),
+              (next, isChanged) => saveState(isChanged, { ...state.channels, [settings.name]: next }),
             ),
       ),
     );
@@ -117,12 +117,13 @@ export class Notifier {
   }
 
   async #ping(round: Round, settings: ChannelSettings): Promise<boolean> {
-    const { name, every = HEARTBEAT_EVERY_MS } = settings;
+    const { name, every: intervalMs = HEARTBEAT_EVERY_MS } = settings;
     const ping = describeHeartbeat(round, settings);
-    const at = Date.parse(round.list.time);
-    const last = this.#lastPings.get(name);
-    if (ping === undefined || (last?.kind === ping.kind && at - last.at < every)) return true;
-    this.#lastPings.set(name, { kind: ping.kind, at });
+    const roundTimeMs = Date.parse(round.list.time);
+    const lastPing = this.#lastPings.get(name);
+    if (ping === undefined || (lastPing?.kind === ping.kind && roundTimeMs - lastPing.at < intervalMs))
+      return true;
+    this.#lastPings.set(name, { kind: ping.kind, at: roundTimeMs });
     return (await this.#attempt(settings, new Channel(settings).ping(ping.kind, ping.text))) === undefined;
   }
 
@@ -154,7 +155,7 @@ function findChannelState({ channels }: NotifierState, name: string): ChannelSta
 }
 
 /** The parts of a list that cannot be derived again from the evidence. */
-function fingerprint(list: ProblemList | undefined): string {
+function computeFingerprint(list: ProblemList | undefined): string {
   return JSON.stringify(list?.problems.map(({ id, since, endedAt }) => [id, since, endedAt]) ?? []);
 }
 

@@ -7,8 +7,8 @@ const SLACK_SECTION_LENGTH = 3000;
 const PAGERDUTY_SUMMARY_LENGTH = 1024;
 
 /** A message for an incoming webhook of Slack. `plain_text` keeps names from becoming markup, links or mentions. */
-export function slackMessage({ title, details, link }: Message): object {
-  const plainTextSection = (text: string): object => ({
+export function buildSlackMessage({ title, details, link }: Message): object {
+  const buildPlainTextSection = (text: string): object => ({
     type: 'section',
     text: { type: 'plain_text', text: escapeForSlack(text), emoji: false },
   });
@@ -19,8 +19,8 @@ export function slackMessage({ title, details, link }: Message): object {
     mrkdwn: false,
     unfurl_links: false,
     blocks: [
-      plainTextSection(title),
-      ...(details === '' ? [] : [plainTextSection(details)]),
+      buildPlainTextSection(title),
+      ...(details === '' ? [] : [buildPlainTextSection(details)]),
       ...(footer ? [{ type: 'context', elements: [footer] }] : []),
     ],
   };
@@ -35,8 +35,8 @@ function escapeForSlack(text: string): string {
 }
 
 /** An Adaptive Card for a Teams workflow. Unlike a `TextBlock`, a `TextRun` is not interpreted as Markdown. */
-export function teamsMessage({ title, details, link }: Message): object {
-  const paragraph = (text: string, weight: string): object => ({
+export function buildTeamsMessage({ title, details, link }: Message): object {
+  const buildParagraph = (text: string, weight: string): object => ({
     type: 'RichTextBlock',
     inlines: [{ type: 'TextRun', text, weight }],
   });
@@ -44,7 +44,7 @@ export function teamsMessage({ title, details, link }: Message): object {
     $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
     type: 'AdaptiveCard',
     version: '1.2',
-    body: [paragraph(title, 'Bolder'), ...(details === '' ? [] : [paragraph(details, 'Default')])],
+    body: [buildParagraph(title, 'Bolder'), ...(details === '' ? [] : [buildParagraph(details, 'Default')])],
     actions: link === undefined ? [] : [{ type: 'Action.OpenUrl', title: 'Open the console', url: link }],
   };
   return {
@@ -54,7 +54,7 @@ export function teamsMessage({ title, details, link }: Message): object {
 }
 
 /** An event of PagerDuty's Events API v2, without its routing key. */
-export function pagerDutyTrigger(
+export function buildPagerDutyTrigger(
   event: CloudEvent,
   dedupKey: string,
   { summary, details, link }: Message,
@@ -82,7 +82,7 @@ function findEventType(code: ProblemCode): string {
   return PROBLEM_KINDS[code].events[0] ?? code;
 }
 
-export function pagerDutyResolve(dedupKey: string): object {
+export function buildPagerDutyResolve(dedupKey: string): object {
   return { event_action: 'resolve', dedup_key: dedupKey };
 }
 

@@ -25,15 +25,15 @@ export async function sendEmail(
   const { from, to, user, requireTls } = webhook.email!;
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
-  const secure = protocol === 'smtps:';
+  const usesTls = protocol === 'smtps:';
   const { createTransport } = await import('nodemailer');
   try {
     const addresses = await resolveAllowedAddresses(host, allowPrivate);
     const transport = createTransport({
       // Only an address that was checked above may be used. IPv4 is preferred, because many networks have no route for IPv6.
       host: (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address,
-      port: Number(port) || (secure ? 465 : 587),
-      secure,
+      port: Number(port) || (usesTls ? 465 : 587),
+      secure: usesTls,
       requireTLS: requireTls,
       tls: { ...(isIP(host) === 0 && { servername: host }), ca: ca ?? readTrustedCertificates() },
       ...(user !== undefined && { auth: { user, pass: password! } }),

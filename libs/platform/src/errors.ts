@@ -94,27 +94,27 @@ export function invalidConfigurationError(
   file: string | undefined,
   problems: readonly Problem[],
 ): PlatformError {
-  const sorted = [...problems].sort(
+  const sortedProblems = [...problems].sort(
     (a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0),
   );
   const subject = file === undefined ? 'The configuration' : `The configuration ${file}`;
-  const count = sorted.length === 1 ? 'a mistake' : `${sorted.length} mistakes`;
-  const shownProblems = sorted.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
-  if (sorted.length > MAX_PROBLEMS_SHOWN)
-    shownProblems.push(`and ${sorted.length - MAX_PROBLEMS_SHOWN} more`);
+  const count = sortedProblems.length === 1 ? 'a mistake' : `${sortedProblems.length} mistakes`;
+  const shownProblems = sortedProblems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
+  if (sortedProblems.length > MAX_PROBLEMS_SHOWN)
+    shownProblems.push(`and ${sortedProblems.length - MAX_PROBLEMS_SHOWN} more`);
   return new PlatformError(
     'config.invalid',
     [`${subject} has ${count}:`, ...shownProblems.map((line) => `  ${line}`)].join('\n'),
     {
       advice: 'docs/reference/configuration.md explains every key.',
-      context: { file, problems: sorted.length },
-      problems: sorted,
+      context: { file, problems: sortedProblems.length },
+      problems: sortedProblems,
     },
   );
 }
 
 /** One line: where, and what is wrong. */
 export function formatProblem({ path, line, column, message }: Problem): string {
-  const place = line === undefined ? '' : `line ${line}, column ${column ?? 1}: `;
-  return `${place}${path === '' ? '' : `${path} `}${message}`;
+  const locationText = line === undefined ? '' : `line ${line}, column ${column ?? 1}: `;
+  return `${locationText}${path === '' ? '' : `${path} `}${message}`;
 }

@@ -42,7 +42,7 @@ export {
 } from './config/credentials-schema.ts';
 export { configurationJsonSchema } from './config/json-schema.ts';
 export { rebuildOnChange } from './config/live-configuration.ts';
-export { effectiveRpoSeconds, findScheduleWarning } from './config/schedule-warning.ts';
+export { getEffectiveRpoSeconds, findScheduleWarning } from './config/schedule-warning.ts';
 export { configurationFrom, loadConfiguration } from './config/load-configuration.ts';
 export { combineGroupPermissions } from './auth/combine-group-permissions.ts';
 export { listRoles, type Principal, type Role, ROLES } from './config/principal.ts';
@@ -74,7 +74,7 @@ export {
   createShutdownController,
   type ServiceName,
   type Stop,
-  whenAborted,
+  waitForAbort,
 } from './service/boot.ts';
 export { BOOT, bootModule } from './service/boot.module.ts';
 export { createServiceInfrastructure } from './service/create-boot.ts';
@@ -89,27 +89,32 @@ export { probeRedisWrite } from './service/readiness-checks.ts';
 export { reloadOnChange } from './service/reload-configuration.ts';
 export { startService, combineModules } from './service/start-service.ts';
 export { logStartup } from './service/startup-checks.ts';
-export { configuredStorageOptions } from './stores/configured-storage.ts';
+export { buildConfiguredStorageOptions } from './stores/configured-storage.ts';
 export { FullStores, probeWrite } from './stores/full-stores.ts';
 export { type StoreOperation } from './stores/observed-storage.ts';
 export { storeHangsError } from './stores/pooled-store.ts';
 export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';
 export { traceFanOutJob, withJobContext } from './telemetry/job-telemetry.ts';
 export { type Metrics, METRICS } from './telemetry/metrics.ts';
-export { activeTraceparent, inSpan, createTracingMiddleware } from './telemetry/spans.ts';
+export { getActiveTraceparent, runInSpan, createTracingMiddleware } from './telemetry/spans.ts';
 export { startTelemetry, type Telemetry } from './telemetry/start-telemetry.ts';
 export {
   type Background,
-  keepRunning,
+  startBackgroundLoop,
   type Rounds,
   runWithCancellationCheck,
 } from './workers/background-loop.ts';
-export { isStoreOutage, outageDeadline, outageError, type StoreOutageCode } from './workers/store-outage.ts';
+export {
+  isStoreOutage,
+  resolveOutageDeadline,
+  outageError,
+  type StoreOutageCode,
+} from './workers/store-outage.ts';
 export {
   type ArrivedSnapshot,
   type CopyQueues,
   openCopyQueues,
-  stagingLimits,
+  getStagingLimits,
   openPerStoreQueues,
   type StoreQueues,
 } from './workers/store-queues.ts';

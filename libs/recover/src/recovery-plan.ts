@@ -63,7 +63,7 @@ interface RequestedPoint {
 }
 
 /** @param madeOn the name of the member whose host creates the plan */
-export function newPlan(
+export function createRecoveryPlan(
   { summary, bumpRevision }: { readonly summary: SnapshotSummary; readonly bumpRevision: number },
   madeOn: string,
   choices: PlanChoices,
@@ -141,36 +141,36 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
     .filter((line) => line !== '' && !line.startsWith('#'));
   const fields = new Map(
     lines.map((line) => {
-      const at = line.indexOf(':');
-      return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
+      const separatorIndex = line.indexOf(':');
+      return [line.slice(0, separatorIndex).trim(), line.slice(separatorIndex + 1).trim()];
     }),
   );
-  const get = (name: string): string => {
+  const requireField = (name: string): string => {
     const value = fields.get(name);
     if (value === undefined || value === '') throw badPlanError(file, `the line "${name}: …" is missing`);
     return value;
   };
-  const format = get('format');
+  const format = requireField('format');
   if (format !== FORMAT && format !== EARLIER_REVISION) {
     throw badPlanError(file, `it has the format ${format}, which this version of ${PROGRAM} does not know`);
   }
   const body = lines
     .filter((line) => !line.startsWith('check:'))
     .map((line) => line.replace(/\s*:\s*/, ': '));
-  if (get('check') !== computeChecksum(body)) {
+  if (requireField('check') !== computeChecksum(body)) {
     throw badPlanError(file, 'its checksum does not match, so a line was changed or is missing');
   }
   return {
-    store: get('store'),
-    cluster: get('cluster'),
-    snapshot: get('snapshot'),
-    revision: Number(get('revision')),
+    store: requireField('store'),
+    cluster: requireField('cluster'),
+    snapshot: requireField('snapshot'),
+    revision: Number(requireField('revision')),
     isEarlier: format === EARLIER_REVISION,
-    bumpRevision: Number(get('bump-revision')),
-    token: get('token'),
-    members: parseInitialCluster(get('members')),
-    madeAt: get('made-at'),
-    madeOn: get('made-on'),
+    bumpRevision: Number(requireField('bump-revision')),
+    token: requireField('token'),
+    members: parseInitialCluster(requireField('members')),
+    madeAt: requireField('made-at'),
+    madeOn: requireField('made-on'),
   };
 }
 

@@ -6,7 +6,7 @@ import {
   newTimestampedId,
   putSegment,
   type Store,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
@@ -81,8 +81,8 @@ describe('copying the change log', () => {
     for (const id of ids)
       await utimes(
         path.join(stores.test.folder, changeLogObjectName(plan.cluster, id)),
-        timeOfId(id),
-        timeOfId(id),
+        parseIdTime(id),
+        parseIdTime(id),
       );
     await copyChangeLog(stores.from, stores.to, {
       ...which,

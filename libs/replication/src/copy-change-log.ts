@@ -4,11 +4,11 @@ import {
   ignoreObjectError,
   isObjectError,
   changeLogObjectName,
-  hourOfId,
+  getIdHour,
   isBackdatedId,
   isJoinedId,
   listHeaderIndexes,
-  segmentIdOf,
+  getSegmentId,
   selectCurrentIndexes,
   KEEP_CHANGE_LOG_MS,
   KlosetStoreError,
@@ -21,7 +21,7 @@ import {
   SKEW_MS,
   type Store,
   listSegmentsInObject,
-  timeOfId,
+  parseIdTime,
   EPOCHS_PREFIX,
   parseObjectName,
   readEpochStartTimes,
@@ -74,9 +74,9 @@ export async function copyChangeLog(
   { cluster, snapshots }: CopiedCluster,
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
-  const done: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
-  const ignored: ListedSegment[] = [];
-  const corrupt: ListedSegment[] = [];
+  const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
+  const ignoredSegments: ListedSegment[] = [];
+  const corruptSegments: ListedSegment[] = [];
   let neededObjects: readonly ListedSegment[] = [];
   let epochs: Awaited<ReturnType<typeof readEpochStarts>> = [];
   // Bypass the cache, because this process will not read the copied objects again.
@@ -89,30 +89,30 @@ export async function copyChangeLog(
       const bytes = dryRun && epochs.length === 0 ? undefined : await readEncryptedSegment(source, id);
       const arrival = epochs.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_MS);
       if (arrival !== undefined && wouldBeIgnored(id, bytes!, epochs, arrival))
-        return void ignored.push(object);
+        return void ignoredSegments.push(object);
       if (!dryRun) await putObject(target.store, changeLogObjectName(cluster, id), bytes!);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       // A missing object was pruned in the meantime, which needs no warning.
       if (error.code === 'object.missing') return;
       warn?.(`part of the change log was not copied: ${error.message}`);
-      done.isIncomplete = true;
-      return void corrupt.push(object);
+      totals.isIncomplete = true;
+      return void corruptSegments.push(object);
     }
     copiedObjects.push(object);
-    done.objects++;
-    done.bytes += size;
+    totals.objects++;
+    totals.bytes += size;
     if (!dryRun) onCopied?.(size);
   };
   try {
-    const since = await findChangeLogCopyStart(from.storage, snapshots);
-    if (since === undefined) return done;
+    const copyStart = await findChangeLogCopyStart(from.storage, snapshots);
+    if (copyStart === undefined) return totals;
     neededObjects = (await listSegmentObjects(source)).filter(
-      ({ id, modified }) => +modified > since.modified && +timeOfId(id) >= since.id,
+      ({ id, modified }) => +modified > copyStart.modified && +parseIdTime(id) >= copyStart.id,
     );
-    if (neededObjects.length === 0) return done;
+    if (neededObjects.length === 0) return totals;
     const targetSegments = await listSegmentObjects(target);
-    const names = new Set(targetSegments.flatMap(({ id }) => [id, segmentIdOf(id)]));
+    const names = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
     const missingObjects = neededObjects.filter(({ id }) => !names.has(id));
     if (missingObjects.length > 0) epochs = await readEpochStarts(source.store);
     await forEachConcurrently(
@@ -120,60 +120,60 @@ export async function copyChangeLog(
       LIMITS,
       copyObject,
     );
-    const single = missingObjects.filter(({ id }) => !isJoinedId(id));
+    const singleSegments = missingObjects.filter(({ id }) => !isJoinedId(id));
     const targetSegmentIds = new Set([
-      ...(await listMergedSegmentIds(target, targetSegments, single)),
-      ...(await listMergedSegmentIds(source, copiedObjects, single)),
+      ...(await listMergedSegmentIds(target, targetSegments, singleSegments)),
+      ...(await listMergedSegmentIds(source, copiedObjects, singleSegments)),
     ]);
     await forEachConcurrently(
-      single.filter(({ id }) => !targetSegmentIds.has(segmentIdOf(id))),
+      singleSegments.filter(({ id }) => !targetSegmentIds.has(getSegmentId(id))),
       LIMITS,
       copyObject,
     );
-    const substitutes = await listSegmentsBehindRollUps(source, corrupt, signal);
+    const substitutes = await listSegmentsBehindRollUps(source, corruptSegments, signal);
     await forEachConcurrently(
       substitutes.filter(({ id }) => !names.has(id)),
       LIMITS,
       copyObject,
     );
-    if (!dryRun) await copyHeaderIndexes(source, target, since.id);
+    if (!dryRun) await copyHeaderIndexes(source, target, copyStart.id);
     // An object that was signed again has a newer twin, which the target has.
-    const usable = new Set(
+    const usableIds = new Set(
       await listMergedSegmentIds(
         source,
-        neededObjects.filter((each) => !ignored.includes(each)),
-        ignored,
+        neededObjects.filter((each) => !ignoredSegments.includes(each)),
+        ignoredSegments,
       ),
     );
-    const contents = await mapConcurrently(ignored, LIMITS.atOnce, (each) =>
+    const contents = await mapConcurrently(ignoredSegments, LIMITS.atOnce, (each) =>
       listSegmentsInObject(source, each),
     );
-    const leftOut = contents.filter(
-      (segments) => !segments.every(({ id }) => usable.has(id) || names.has(id)),
+    const omittedCount = contents.filter(
+      (segments) => !segments.every(({ id }) => usableIds.has(id) || names.has(id)),
     ).length;
-    if (leftOut === 0) return done;
+    if (omittedCount === 0) return totals;
     warn?.(
-      `${plural(leftOut, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
+      `${plural(omittedCount, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
         'Run `etcd-kloset prune` on the source, which signs objects older than an hour with the new key, and copy again',
     );
-    return { ...done, ignored: leftOut };
+    return { ...totals, ignored: omittedCount };
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
     // Credentials that were issued before continuous backup existed may not list the change log, and there may be none.
-    if (neededObjects.length > 0) done.isIncomplete = true;
+    if (neededObjects.length > 0) totals.isIncomplete = true;
   }
-  return done;
+  return totals;
 }
 
 /** An index only saves requests, so one that is unreadable or that the target would ignore is left out without a warning. */
 async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number): Promise<void> {
-  const current = selectCurrentIndexes(await listHeaderIndexes(source, sinceMs));
-  if (current.length === 0) return;
-  const existing = new Set((await listHeaderIndexes(target, sinceMs)).map(({ id }) => id));
+  const currentIndexes = selectCurrentIndexes(await listHeaderIndexes(source, sinceMs));
+  if (currentIndexes.length === 0) return;
+  const existingIds = new Set((await listHeaderIndexes(target, sinceMs)).map(({ id }) => id));
   const epochs = await readEpochStarts(source.store);
   await forEachConcurrently(
-    current.filter(({ id }) => !existing.has(id)),
+    currentIndexes.filter(({ id }) => !existingIds.has(id)),
     LIMITS,
     async ({ id }) => {
       const bytes = await ignoreObjectError(readEncryptedSegment(source, id));
@@ -187,13 +187,13 @@ async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number):
 
 /** The announcements are not verified here. A forged one can only keep objects from being copied, which is reported. */
 async function readEpochStarts(store: Store): Promise<{ epoch: number; created: string }[]> {
-  const announced: number[] = [];
+  const announcedStarts: number[] = [];
   for await (const { name } of store.storage.list(EPOCHS_PREFIX))
-    if (parseObjectName(name).kind === 'epoch') announced.push(Number(parseObjectName(name).id));
+    if (parseObjectName(name).kind === 'epoch') announcedStarts.push(Number(parseObjectName(name).id));
   return Array.from(
     await readEpochStartTimes(
       store,
-      announced.sort((a, b) => a - b),
+      announcedStarts.sort((a, b) => a - b),
     ),
     ([epoch, created]) => ({ epoch, created }),
   );
@@ -205,9 +205,9 @@ async function listMergedSegmentIds(
   objects: readonly ListedSegment[],
   others: readonly ListedSegment[],
 ): Promise<readonly string[]> {
-  const hours = new Set(others.map(({ id }) => hourOfId(id)));
-  const joined = objects.filter(({ id }) => isJoinedId(id) && hours.has(hourOfId(id)));
-  const segmentLists = await mapConcurrently(joined, LIMITS.atOnce, (object) =>
+  const hours = new Set(others.map(({ id }) => getIdHour(id)));
+  const joinedObjects = objects.filter(({ id }) => isJoinedId(id) && hours.has(getIdHour(id)));
+  const segmentLists = await mapConcurrently(joinedObjects, LIMITS.atOnce, (object) =>
     listSegmentsInObject(place, object),
   );
   return segmentLists.flat().map(({ id }) => id);
@@ -227,7 +227,7 @@ export async function findChangeLogCopyStart(
   const snapshotTimes = snapshots
     .filter((id) => !isBackdatedId(id))
     .sort()
-    .map(timeOfId);
+    .map(parseIdTime);
   if (snapshotTimes.length === 0) return undefined;
   const now = await source.now().catch(() => new Date());
   return {

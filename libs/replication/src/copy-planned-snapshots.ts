@@ -53,11 +53,11 @@ export async function copyPlannedSnapshots(
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
     const folder = { store: target, id: cluster };
-    const waiting = { signal, onWait: warn };
-    const recorded = new Set(listing.snapshots);
-    const needed = new Map<string, NeededObject>();
-    const copied = new Map<string, Date>();
-    const failed: FailedCopy[] = [];
+    const waitOptions = { signal, onWait: warn };
+    const recordedIds = new Set(listing.snapshots);
+    const requiredObjects = new Map<string, NeededObject>();
+    const copiedSnapshots = new Map<string, Date>();
+    const failedCopies: FailedCopy[] = [];
     const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
     if (missing.length > 0) {
       await renewFolderFiles(folder, listing);
@@ -65,46 +65,48 @@ export async function copyPlannedSnapshots(
     }
     const lossMarkers = await readLossMarkers(source, cluster);
     // List the target again, because the plan may be hours old.
-    let targetListing = await listTargetObjects(target, cluster, lossMarkers, waiting);
+    let targetListing = await listTargetObjects(target, cluster, lossMarkers, waitOptions);
     for (const snapshot of missing) {
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
-        const place = { cluster, snapshot };
+        const snapshotLocation = { cluster, snapshot };
         const protection = await protectRequiredObjects(
           source,
           target,
-          place,
+          snapshotLocation,
           record.needs,
           lossMarkers,
           targetListing,
-          waiting,
+          waitOptions,
         );
         targetListing = protection;
-        const { needed: needs, targetObjects, since } = protection;
-        const lost = await copyRequiredObjects(
+        const { needed: neededObjects, targetObjects, since } = protection;
+        const lostObjects = await copyRequiredObjects(
           source,
           target,
-          place,
-          needs,
+          snapshotLocation,
+          neededObjects,
           lossMarkers,
           targetObjects,
           reportCopiedBytes,
         );
-        await copyRecord(target, cluster, snapshot, record, recorded.has(snapshot));
-        if (!recorded.has(snapshot)) reportCopiedBytes(record.bytes.length);
-        for (const need of needs.needs) if (!lost.has(need)) needed.set(need.digest, need);
-        copied.set(snapshot, since);
+        await copyRecord(target, cluster, snapshot, record, recordedIds.has(snapshot));
+        if (!recordedIds.has(snapshot)) reportCopiedBytes(record.bytes.length);
+        for (const neededObject of neededObjects.needs)
+          if (!lostObjects.has(neededObject)) requiredObjects.set(neededObject.digest, neededObject);
+        copiedSnapshots.set(snapshot, since);
         onSnapshot?.(snapshot);
       } catch (error) {
         rethrowUnlessSnapshotError(error);
-        failed.push({ snapshot, error });
+        failedCopies.push({ snapshot, error });
       }
     }
-    const ids = [...copied.keys()];
-    if (ids.length > 0) await requireCopiedObjectsInTarget(folder, copied, [...needed.values()], waiting);
-    const isNew = (snapshot: string): boolean => !recorded.has(snapshot);
+    const ids = [...copiedSnapshots.keys()];
+    if (ids.length > 0)
+      await requireCopiedObjectsInTarget(folder, copiedSnapshots, [...requiredObjects.values()], waitOptions);
+    const isNew = (snapshot: string): boolean => !recordedIds.has(snapshot);
     warnIfForgottenInTarget(to, listing, ids.filter(isNew), warn);
-    return { copied: ids, failed };
+    return { copied: ids, failed: failedCopies };
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
@@ -118,19 +120,19 @@ async function requireCopiedObjectsInTarget(
   options: PruneWaitOptions,
 ): Promise<void> {
   const { chunks, tables, snapshots } = await listAfterCommit(target, copied, options);
-  const listed = { chunk: chunks, table: tables } as const;
-  const lost = [
+  const listedObjects = { chunk: chunks, table: tables } as const;
+  const lostObjects = [
     ...[...copied.keys()]
       .filter((snapshot) => !snapshots.includes(snapshot))
       .map((snapshot) => `snapshot ${snapshot}`),
     ...needed
-      .filter(({ kind, digest, size }) => listed[kind].get(digest) !== size)
+      .filter(({ kind, digest, size }) => listedObjects[kind].get(digest) !== size)
       .map(({ kind, digest }) => `${kind} ${digest}`),
   ];
-  if (lost.length === 0) return;
+  if (lostObjects.length === 0) return;
   throw new KlosetStoreError(
     'store.incomplete',
-    `${lost.length} objects are missing from ${target.store.storage.url} after they were copied: ${lost.slice(0, 3).join(', ')}`,
+    `${lostObjects.length} objects are missing from ${target.store.storage.url} after they were copied: ${lostObjects.slice(0, 3).join(', ')}`,
     {
       advice: `${RETRY_ADVICE}, which uploads the missing objects. Also find out what deletes objects from the store.`,
       retryable: true,

@@ -134,9 +134,9 @@ export function warnIfForgottenInTarget(
   copied: readonly string[],
   warn: ((sentence: string) => void) | undefined,
 ): void {
-  const forgotten = copied.filter((snapshot) => markers.forgotten.includes(snapshot));
-  if (forgotten.length === 0) return;
+  const forgottenIds = copied.filter((snapshot) => markers.forgotten.includes(snapshot));
+  if (forgottenIds.length === 0) return;
   warn?.(
-    `${forgotten.join(', ')} is marked as forgotten in ${to.storage.url}, so the next prune will remove it again. To keep it there, run: etcd-kloset forget --undo ${forgotten.join(' ')}`,
+    `${forgottenIds.join(', ')} is marked as forgotten in ${to.storage.url}, so the next prune will remove it again. To keep it there, run: etcd-kloset forget --undo ${forgottenIds.join(' ')}`,
   );
 }

@@ -85,57 +85,61 @@ async function copyObjectsAndRecord(
   { cluster, snapshot }: SnapshotPlace,
   { progress, warn, signal }: CopyOptions,
 ): Promise<CopiedSnapshot> {
-  const place = { cluster, snapshot };
+  const snapshotLocation = { cluster, snapshot };
   const record = await readEncryptedRecord(from, cluster, snapshot);
   const lossMarkers = await readLossMarkers(from, cluster);
   const target = { store: to, id: cluster };
-  const waiting = { signal, onWait: warn };
-  const targetListing = await listTargetObjects(to, cluster, lossMarkers, waiting);
-  const { since, targetObjects, needed } = await protectRequiredObjects(
+  const waitOptions = { signal, onWait: warn };
+  const targetListing = await listTargetObjects(to, cluster, lossMarkers, waitOptions);
+  const {
+    since,
+    targetObjects,
+    needed: requiredObjects,
+  } = await protectRequiredObjects(
     from,
     to,
-    place,
+    snapshotLocation,
     record.needs,
     lossMarkers,
     targetListing,
-    waiting,
+    waitOptions,
   );
   const { listing } = targetObjects;
-  const isThere = listing.snapshots.includes(snapshot);
-  const { needs } = needed;
-  const missing = needs.filter((need) => !targetObjects.has(need));
-  const recordBytes = isThere ? 0 : record.bytes.length;
-  const expectedBytes = missing.reduce((sum, { size }) => sum + size, recordBytes);
-  const done = { objects: 0, bytes: 0 };
+  const isInTarget = listing.snapshots.includes(snapshot);
+  const { needs: neededObjects } = requiredObjects;
+  const missingObjects = neededObjects.filter((need) => !targetObjects.has(need));
+  const recordBytes = isInTarget ? 0 : record.bytes.length;
+  const expectedBytes = missingObjects.reduce((sum, { size }) => sum + size, recordBytes);
+  const totals = { objects: 0, bytes: 0 };
   const reportCopiedBytes = (bytes: number): void => {
-    done.objects++;
-    done.bytes += bytes;
-    progress?.({ ...done, expectedBytes });
+    totals.objects++;
+    totals.bytes += bytes;
+    progress?.({ ...totals, expectedBytes });
   };
-  if (missing.length > 0) await renewFolderFiles(target, listing);
-  const lost = await copyRequiredObjects(
+  if (missingObjects.length > 0) await renewFolderFiles(target, listing);
+  const lostObjects = await copyRequiredObjects(
     from,
     to,
-    place,
-    needed,
+    snapshotLocation,
+    requiredObjects,
     lossMarkers,
     targetObjects,
     reportCopiedBytes,
   );
   await copyClusterConfigObjects(from, to, cluster, listing.configs, warn);
-  await copyRecord(to, cluster, snapshot, record, isThere);
-  if (!isThere) reportCopiedBytes(recordBytes);
-  const carriedNeeds = needs.filter((need) => !lost.has(need));
-  if (done.objects > 0) {
+  await copyRecord(to, cluster, snapshot, record, isInTarget);
+  if (!isInTarget) reportCopiedBytes(recordBytes);
+  const carriedNeeds = neededObjects.filter((need) => !lostObjects.has(need));
+  if (totals.objects > 0) {
     await requireRecordAndObjectsStored(target, snapshot, carriedNeeds, {
       since,
       again: RETRY_ADVICE,
-      ...waiting,
+      ...waitOptions,
     });
-    if (!isThere) warnIfForgottenInTarget(to, listing, [snapshot], warn);
+    if (!isInTarget) warnIfForgottenInTarget(to, listing, [snapshot], warn);
   }
-  const present = carriedNeeds.length + 1 - done.objects;
-  const ofCluster = { cluster, snapshots: [...listing.snapshots, snapshot] };
-  await copyChangeLog(from, to, ofCluster, { signal, warn, onCopied: reportCopiedBytes });
-  return { ...done, present };
+  const presentCount = carriedNeeds.length + 1 - totals.objects;
+  const selection = { cluster, snapshots: [...listing.snapshots, snapshot] };
+  await copyChangeLog(from, to, selection, { signal, warn, onCopied: reportCopiedBytes });
+  return { ...totals, present: presentCount };
 }

@@ -3,7 +3,7 @@ import {
   isObjectError,
   createStoreWithSameKeys,
   epochName,
-  epochOfKeyFile,
+  parseKeyFileEpoch,
   getObject,
   type KeyFile,
   KEYS_PREFIX,
@@ -48,11 +48,11 @@ export async function copyKeyFiles(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const shouldCopy = (name: string): boolean => scope === 'all' || epochOfKeyFile(name) !== undefined;
-    const targetNames = (await keyFileNames(target.storage)).filter(shouldCopy);
-    const sourceNames = (await keyFileNames(source.storage)).filter(shouldCopy);
+    const shouldCopy = (name: string): boolean => scope === 'all' || parseKeyFileEpoch(name) !== undefined;
+    const targetNames = (await listKeyFileNames(target.storage)).filter(shouldCopy);
+    const sourceNames = (await listKeyFileNames(source.storage)).filter(shouldCopy);
     const copiedNames: string[] = [];
-    const damaged: string[] = [];
+    const damagedNames: string[] = [];
     const markers = [...sourceNames, ...targetNames];
     const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
     const namesToCopy = [
@@ -67,13 +67,13 @@ export async function copyKeyFiles(
         copiedNames.push(name);
       } catch (error) {
         if (!isKlosetError(error) || isStorageError(error)) throw error;
-        damaged.push(error.message);
+        damagedNames.push(error.message);
       }
     }
     return {
       carried: copiedNames,
       onlyThere: targetNames.filter((each) => !isRemovalMarker(each) && !sourceNames.includes(each)),
-      damaged,
+      damaged: damagedNames,
     };
   } catch (error) {
     throw preferAbortReason(error, signal);
@@ -85,7 +85,7 @@ export async function copyKeyFiles(
  * is.
  */
 async function copyEpochAnnouncement(from: Store, to: Store, keyFile: string): Promise<void> {
-  const epoch = epochOfKeyFile(keyFile);
+  const epoch = parseKeyFileEpoch(keyFile);
   if (epoch === undefined) return;
   const name = epochName(epoch);
   try {
@@ -114,7 +114,7 @@ export async function createStoreWithCopiedKeys(
   warn: (sentence: string) => void,
 ): Promise<StoreLike> {
   const keyFiles: KeyFile[] = [];
-  const names = await keyFileNames(source.storage);
+  const names = await listKeyFileNames(source.storage);
   const activeNames = withoutRemovedKeyFiles(names);
   for (const name of names.filter(
     (each) => parseRemovalMarkerName(each) !== undefined || activeNames.includes(each),
@@ -144,7 +144,7 @@ function noKeyFileError({ storage }: Store): KlosetStoreError {
 const MAX_KEY_FILE_BYTES = 1024 * 1024;
 
 /** Lists the names of the key files, without their folder. */
-async function keyFileNames(storage: Storage): Promise<string[]> {
+async function listKeyFileNames(storage: Storage): Promise<string[]> {
   const names: string[] = [];
   for await (const { name } of storage.list(KEYS_PREFIX)) {
     if (parseObjectName(name).kind === 'key') names.push(name.slice(KEYS_PREFIX.length));

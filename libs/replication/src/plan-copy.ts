@@ -72,19 +72,19 @@ async function planCopyFromListing(
   snapshots: readonly string[],
   listing: ClusterListing,
 ): Promise<CopyPlan> {
-  const recorded = new Set(listing.snapshots);
+  const recordedIds = new Set(listing.snapshots);
   const lossMarkers = await readLossMarkers(from, cluster);
   const targetObjects = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
   /** Each object is copied once, however many snapshots need it. */
-  const toCopy = new Map<string, NeededObject>();
-  const missing: string[] = [];
-  const present: string[] = [];
-  const failed: FailedCopy[] = [];
+  const objectsToCopy = new Map<string, NeededObject>();
+  const missingSnapshots: string[] = [];
+  const presentSnapshots: string[] = [];
+  const failedCopies: FailedCopy[] = [];
   let records = 0;
   let bytes = 0;
   const planSnapshot = async (snapshot: string): Promise<void> => {
     const record = await readEncryptedRecord(from, cluster, snapshot);
-    const { needs: all } = await findRequiredObjects(
+    const { needs: requiredObjects } = await findRequiredObjects(
       from,
       to,
       { cluster, snapshot },
@@ -92,14 +92,14 @@ async function planCopyFromListing(
       lossMarkers,
       targetObjects,
     );
-    const needs = all.filter((need) => !targetObjects.has(need));
-    if (needs.length === 0 && recorded.has(snapshot)) {
-      present.push(snapshot);
+    const missingObjects = requiredObjects.filter((need) => !targetObjects.has(need));
+    if (missingObjects.length === 0 && recordedIds.has(snapshot)) {
+      presentSnapshots.push(snapshot);
       return;
     }
-    missing.push(snapshot);
-    for (const need of needs) toCopy.set(need.digest, need);
-    if (recorded.has(snapshot)) return;
+    missingSnapshots.push(snapshot);
+    for (const neededObject of missingObjects) objectsToCopy.set(neededObject.digest, neededObject);
+    if (recordedIds.has(snapshot)) return;
     records++;
     bytes += record.bytes.length;
   };
@@ -108,19 +108,21 @@ async function planCopyFromListing(
       await planSnapshot(snapshot);
     } catch (error) {
       rethrowUnlessSnapshotError(error);
-      failed.push({ snapshot, error });
+      failedCopies.push({ snapshot, error });
     }
   });
-  for (const { size } of toCopy.values()) bytes += size;
+  for (const { size } of objectsToCopy.values()) bytes += size;
   return {
     cluster,
-    missing: missing.sort(),
-    present: present.sort(),
-    failed: failed.sort((a, b) => (a.snapshot < b.snapshot ? -1 : 1)),
-    objects: toCopy.size + records,
+    missing: missingSnapshots.sort(),
+    present: presentSnapshots.sort(),
+    failed: failedCopies.sort((a, b) => (a.snapshot < b.snapshot ? -1 : 1)),
+    objects: objectsToCopy.size + records,
     bytes,
     chunks: new Map(
-      [...toCopy.values()].filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]),
+      [...objectsToCopy.values()]
+        .filter(({ kind }) => kind === 'chunk')
+        .map(({ digest, size }) => [digest, size]),
     ),
     listing,
   };

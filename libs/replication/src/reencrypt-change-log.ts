@@ -15,7 +15,7 @@ import {
   openChunk,
   putSegment,
   readSegmentRows,
-  timeOfId,
+  parseIdTime,
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
@@ -39,23 +39,23 @@ export async function reencryptChangeLog(
   snapshots: readonly string[],
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
-  const done: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
-  const since = await findChangeLogCopyStart(from.store.storage, snapshots);
-  if (since === undefined) return done;
+  const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
+  const copyStart = await findChangeLogCopyStart(from.store.storage, snapshots);
+  if (copyStart === undefined) return totals;
   const [source, target] = [abortableCluster(from, signal), abortableCluster(to, signal)];
   const reportCorruption = (id: string): void => {
     warn?.(`part of the change log was not copied: ${id} is corrupt`);
-    done.isIncomplete = true;
+    totals.isIncomplete = true;
   };
   try {
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
-    const withCorruptRows: StoredSegment[] = [];
+    const segmentsWithCorruptRows: StoredSegment[] = [];
     const copySegment = async (head: StoredSegment): Promise<void> => {
-      if (+head.arrived <= since.modified || targetIds.has(head.id)) return;
+      if (+head.arrived <= copyStart.modified || targetIds.has(head.id)) return;
       targetIds.add(head.id);
       const chunk = await ignoreObjectError(readSegmentRows(source, head, signal), signal);
       if (chunk === undefined) {
-        withCorruptRows.push(head);
+        segmentsWithCorruptRows.push(head);
         reportCorruption(head.id);
         return;
       }
@@ -64,15 +64,15 @@ export async function reencryptChangeLog(
           target,
           head,
           decryptSegmentRows(source, head, chunk),
-          timeOfId(head.id),
+          parseIdTime(head.id),
           isJoinedId(head.rows.object) ? head.id : head.rows.object,
         );
-      done.objects++;
-      done.bytes += chunk.length;
+      totals.objects++;
+      totals.bytes += chunk.length;
       if (!dryRun) onCopied?.(chunk.length);
     };
     await forEachConcurrently(
-      readSegmentHeaders(source, new Date(since.id), signal, ({ id, reason }) =>
+      readSegmentHeaders(source, new Date(copyStart.id), signal, ({ id, reason }) =>
         reason === 'corrupt'
           ? reportCorruption(id)
           : warn?.(`part of the change log was not copied: ${id} was written with a revoked key`),
@@ -80,17 +80,17 @@ export async function reencryptChangeLog(
       LIMITS,
       copySegment,
     );
-    const substitutes = await listSegmentsBehindRollUps(source, withCorruptRows, signal);
+    const substitutes = await listSegmentsBehindRollUps(source, segmentsWithCorruptRows, signal);
     for (const { headers } of await readHeadersByObject(source, substitutes, [], signal))
       await forEachConcurrently(headers, LIMITS, copySegment);
-    if (!dryRun && done.objects > 0)
+    if (!dryRun && totals.objects > 0)
       await indexAllPeriods(target, +(await target.store.storage.now()), signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
-    done.isIncomplete = true;
+    totals.isIncomplete = true;
   }
-  return done;
+  return totals;
 }
 
 /** Decrypts a segment's chunk into the raw rows that `putSegment` takes. */
@@ -100,8 +100,13 @@ function decryptSegmentRows(
   chunk: Uint8Array,
 ): Parameters<typeof putSegment>[2] {
   const keys = { store: ring.store, cluster };
-  const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), keys, chunkName(cluster, digest));
-  const rows: DecodedRows = decodeRowsPayload(opened.index(), opened.values());
+  const openedChunk = openChunk(
+    chunk,
+    (epoch) => ring.dataPrivateKey(epoch),
+    keys,
+    chunkName(cluster, digest),
+  );
+  const rows: DecodedRows = decodeRowsPayload(openedChunk.index(), openedChunk.values());
   const lengths = Uint32Array.from({ length: rows.count }, (_, row) => rows.size(row));
   const bytes = Buffer.alloc(lengths.reduce((sum, length) => sum + length, 0));
   let end = 0;

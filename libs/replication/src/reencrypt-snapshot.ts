@@ -60,8 +60,8 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
   try {
     signal?.throwIfAborted();
     const cluster = abortableCluster(clusterByName(to, ring, source.cluster), signal);
-    const before = await confirmExistingSnapshot(cluster, source.id);
-    if (before !== undefined) return before;
+    const existingSnapshot = await confirmExistingSnapshot(cluster, source.id);
+    if (existingSnapshot !== undefined) return existingSnapshot;
     await requireSaneClock(cluster.store.storage, now);
     const attachments = await readAttachments(snapshot, signal);
     const ingestedSnapshot = await ingestRestoredSnapshot(
@@ -132,17 +132,17 @@ async function ingestRestoredSnapshot(
   const openers = new WorkerThreads(2, 1);
   let intake: StreamIntake | undefined;
   try {
-    const restored = await unlessAborted(planRestoredFile(snapshot, openers), signal);
-    intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: restored.size });
+    const restoredFile = await unlessAborted(planRestoredFile(snapshot, openers), signal);
+    intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: restoredFile.size });
     const progress = throttleProgress(observer);
-    const parts = restored.parts();
+    const parts = restoredFile.parts();
     let bytes = 0;
     for (;;) {
       const step = await unlessAborted(parts.next(), signal);
       if (step.done === true) break;
       await intake.write(step.value);
       bytes += step.value.length;
-      progress({ stage: 'stream', bytes, expected: restored.size });
+      progress({ stage: 'stream', bytes, expected: restoredFile.size });
     }
     return await unlessAborted(intake.finish(true), signal);
   } catch (error) {
@@ -193,8 +193,15 @@ function requireSameHashes(source: SnapshotSummary, rows: RowSequence): void {
  * @throws SnapshotOperationError `copy.not-equal`
  */
 export function requireSameContent(source: SnapshotSummary, copy: SnapshotSummary, sha256: string): void {
-  const compared = ['encoding', 'revision', 'compactRevision', 'pageSize', 'statusHash', 'buckets'] as const;
-  for (const field of compared) {
+  const comparedFields = [
+    'encoding',
+    'revision',
+    'compactRevision',
+    'pageSize',
+    'statusHash',
+    'buckets',
+  ] as const;
+  for (const field of comparedFields) {
     if (JSON.stringify(source[field]) !== JSON.stringify(copy[field])) {
       throw copyMismatchError(source.id, `its ${field} is different`);
     }

@@ -79,19 +79,19 @@ export async function findRequiredObjects(
   await targetObjects.look(needs);
   const { markers, snapshots } = targetObjects.listing;
   const isIncomplete = lossMarkers.incomplete.has(snapshot);
-  const lost = new Set(lossMarkers.replaced);
+  const replacedDigests = new Set(lossMarkers.replaced);
   const isDoubtful =
-    isIncomplete && !snapshots.includes(snapshot) && !needs.some(({ digest }) => lost.has(digest));
-  const absent = needs.filter((need) => !targetObjects.has(need));
-  if (absent.length === 0) return { needs, replaced: [], isDispensable: () => false, isDoubtful };
+    isIncomplete && !snapshots.includes(snapshot) && !needs.some(({ digest }) => replacedDigests.has(digest));
+  const missingObjects = needs.filter((need) => !targetObjects.has(need));
+  if (missingObjects.length === 0) return { needs, replaced: [], isDispensable: () => false, isDoubtful };
 
   const source = { store: from, id: cluster };
   const replacements = await readUnverifiedReplacements(source, undefined, {
-    needs: absent,
+    needs: missingObjects,
     replaced: lossMarkers.replaced,
   });
   const targetReplacements = await readUnverifiedReplacements({ store: to, id: cluster }, undefined, {
-    needs: absent,
+    needs: missingObjects,
     replaced: markers.replaced,
   });
   const hasEquivalentReplacement = ({ digest }: NeededObject): boolean =>
@@ -105,7 +105,7 @@ export async function findRequiredObjects(
       ? await findStillLostChunks(
           source,
           lossMarkers.replaced,
-          absent.flatMap(({ kind, digest }) =>
+          missingObjects.flatMap(({ kind, digest }) =>
             kind === 'chunk' && !replacements.has(digest) ? [digest] : [],
           ),
         )
@@ -133,8 +133,11 @@ export async function listTargetObjects(
   lossMarkers: LossMarkers,
   options: PruneWaitOptions,
 ): Promise<TargetListing> {
-  const seen = await listReusableObjects({ store: to, id: cluster }, options);
-  return { ...seen, targetObjects: createTargetObjectIndex(to, cluster, seen.listing, lossMarkers.replaced) };
+  const reusableListing = await listReusableObjects({ store: to, id: cluster }, options);
+  return {
+    ...reusableListing,
+    targetObjects: createTargetObjectIndex(to, cluster, reusableListing.listing, lossMarkers.replaced),
+  };
 }
 
 /**
@@ -150,13 +153,30 @@ export async function protectRequiredObjects(
   targetListing: TargetListing,
   options: PruneWaitOptions,
 ): Promise<TargetListing & { readonly needed: RequiredObjects }> {
-  const needed = await findRequiredObjects(from, to, place, needs, lossMarkers, targetListing.targetObjects);
+  const requiredObjects = await findRequiredObjects(
+    from,
+    to,
+    place,
+    needs,
+    lossMarkers,
+    targetListing.targetObjects,
+  );
   const target = { store: to, id: place.cluster };
-  const seen = await protectFromPrune(target, targetListing, [...needs, ...needed.needs], options);
-  if (seen === targetListing) return { ...targetListing, needed };
-  const targetObjects = createTargetObjectIndex(to, place.cluster, seen.listing, lossMarkers.replaced);
+  const reusableListing = await protectFromPrune(
+    target,
+    targetListing,
+    [...needs, ...requiredObjects.needs],
+    options,
+  );
+  if (reusableListing === targetListing) return { ...targetListing, needed: requiredObjects };
+  const targetObjects = createTargetObjectIndex(
+    to,
+    place.cluster,
+    reusableListing.listing,
+    lossMarkers.replaced,
+  );
   return {
-    ...seen,
+    ...reusableListing,
     targetObjects,
     needed: await findRequiredObjects(from, to, place, needs, lossMarkers, targetObjects),
   };
@@ -181,8 +201,16 @@ export async function copyRequiredObjects(
   targetObjects: TargetObjects,
   onCopied: (bytes: number) => void,
 ): Promise<ReadonlySet<NeededObject>> {
-  const missing = needs.filter((need) => !targetObjects.has(need));
-  const lost = await copyObjects(from, to, cluster, missing, targetObjects, onCopied, isDispensable);
+  const missingObjects = needs.filter((need) => !targetObjects.has(need));
+  const lostObjects = await copyObjects(
+    from,
+    to,
+    cluster,
+    missingObjects,
+    targetObjects,
+    onCopied,
+    isDispensable,
+  );
   const { markers } = targetObjects.listing;
   for (const { digest } of replaced) {
     const name = markerName(cluster, 'replaced', digest);
@@ -190,13 +218,13 @@ export async function copyRequiredObjects(
     if (markers.replaced.includes(digest)) await tryDeleteMarker(to, name);
     await copyMarker(from, to, name);
   }
-  for (const { digest } of lost) {
+  for (const { digest } of lostObjects) {
     const needsMarker = lossMarkers.replaced.includes(digest) && !markers.replaced.includes(digest);
     if (needsMarker) await copyMarker(from, to, markerName(cluster, 'replaced', digest));
   }
-  if (lossMarkers.incomplete.has(snapshot) && (isDoubtful || lost.size + replaced.length > 0))
+  if (lossMarkers.incomplete.has(snapshot) && (isDoubtful || lostObjects.size + replaced.length > 0))
     await copyMarker(from, to, markerName(cluster, 'incomplete', snapshot));
-  return lost;
+  return lostObjects;
 }
 
 /** Deletes a marker. If the storage refuses, the old marker stays. */

@@ -43,7 +43,7 @@ export function createTargetObjectIndex(
   suspectDigests: readonly string[],
 ): TargetObjects {
   const sizes = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
-  const place = { store: to, id: cluster };
+  const clusterLocation = { store: to, id: cluster };
   const digestsToCheck = new Set([...suspectDigests, ...listing.markers.replaced]);
   const isDamaged = new Map<string, boolean>();
   return {
@@ -54,22 +54,22 @@ export function createTargetObjectIndex(
       );
       await forEachConcurrently(uncheckedObjects, CHECK_LIMITS, async (need) => {
         const isOther = sizes[need.kind].get(need.digest) !== need.size;
-        isDamaged.set(need.digest, (await isLost(place, need)) ?? isOther);
+        isDamaged.set(need.digest, (await isLost(clusterLocation, need)) ?? isOther);
       });
     },
     has(need) {
       const size = sizes[need.kind].get(need.digest);
-      const seen = isDamaged.get(need.digest);
-      if (seen !== undefined) return !seen;
+      const isKnownDamaged = isDamaged.get(need.digest);
+      if (isKnownDamaged !== undefined) return !isKnownDamaged;
       if (size !== undefined && size !== need.size)
-        throw corruptTargetError(neededObjectName(cluster, need), to);
+        throw corruptTargetError(getNeededObjectName(cluster, need), to);
       return size !== undefined;
     },
     async deleteIfCorrupt(need) {
       // Check again, because another process may have stored the intact object in the meantime.
-      if (isDamaged.get(need.digest) !== true || (await isLost(place, need)) === false) return true;
+      if (isDamaged.get(need.digest) !== true || (await isLost(clusterLocation, need)) === false) return true;
       try {
-        await to.storage.delete(neededObjectName(cluster, need));
+        await to.storage.delete(getNeededObjectName(cluster, need));
         return true;
       } catch (error) {
         if (!isObjectError(error)) throw error;
@@ -84,7 +84,7 @@ export function createTargetObjectIndex(
   };
 }
 
-function neededObjectName(cluster: string, { kind, digest }: NeededObject): string {
+function getNeededObjectName(cluster: string, { kind, digest }: NeededObject): string {
   return kind === 'chunk' ? chunkName(cluster, digest) : tableName(cluster, digest);
 }
 
@@ -112,21 +112,21 @@ export async function copyObjects(
   onCopied: (bytes: number) => void,
   isDispensable: (need: NeededObject) => boolean,
 ): Promise<ReadonlySet<NeededObject>> {
-  const lost = new Set<NeededObject>();
+  const lostObjects = new Set<NeededObject>();
   await forEachConcurrently(needs, LIMITS, async (need) => {
-    const name = neededObjectName(cluster, need);
+    const name = getNeededObjectName(cluster, need);
     let bytes: Buffer;
     try {
       bytes = await getByDigest(from, name, need.digest, need.size);
     } catch (error) {
       if (!isDispensable(need) || !(error instanceof KlosetStoreError)) throw error;
-      lost.add(need);
+      lostObjects.add(need);
       return;
     }
     if (bytes.length !== need.size) throw wrongSizeError(name, bytes.length, need.size);
     if (!(await targetObjects.deleteIfCorrupt(need))) {
       if (!isDispensable(need)) throw corruptTargetError(name, to);
-      lost.add(need);
+      lostObjects.add(need);
       return;
     }
     // Another process may have stored it in the meantime. That is fine: the name is its digest, and the final
@@ -135,7 +135,7 @@ export async function copyObjects(
     targetObjects.added(need);
     onCopied(need.size);
   });
-  return lost;
+  return lostObjects;
 }
 
 function wrongSizeError(name: string, actualSize: number, expectedSize: number): KlosetStoreError {

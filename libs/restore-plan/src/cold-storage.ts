@@ -1,6 +1,6 @@
 /* Decides whether cold storage keeps a restore from starting. Each interface only says how its user retrieves the chunks. */
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { chunksOfSnapshot, isThawComplete, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+import { listSnapshotChunks, isThawComplete, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 
 export interface ColdStorageVerdict {
   /** Chunks must be retrieved first, which can take hours. */
@@ -28,7 +28,7 @@ export async function requireRetrieved(
   createRefusal: (plan: ThawPlan) => Error,
 ): Promise<readonly string[]> {
   if (snapshot.cluster.store.storage.cold === undefined) return [];
-  const chunks = chunksOfSnapshot(snapshot, { database: true, attachments });
+  const chunks = listSnapshotChunks(snapshot, { database: true, attachments });
   const plan = await planThaw(snapshot.cluster, chunks, { signal });
   const { isBlocked, warnings } = assessColdStorage(plan);
   if (isBlocked) throw createRefusal(plan);

@@ -26,8 +26,9 @@ export function describeRevisionAtTime(
 ): string {
   const state = `revision ${formatCount(revision)}, written ${formatTime(written.toISOString())}`;
   if (time === 'now') return `the newest stored write is ${state}`;
-  const until = next === undefined ? '' : `; the next write was stored by ${formatTime(next.toISOString())}`;
-  return `at ${formatTime(time.toISOString())} the cluster was at ${state}${until}`;
+  const nextWriteSuffix =
+    next === undefined ? '' : `; the next write was stored by ${formatTime(next.toISOString())}`;
+  return `at ${formatTime(time.toISOString())} the cluster was at ${state}${nextWriteSuffix}`;
 }
 
 /** The warning for a snapshot that is used without the change log after it. */

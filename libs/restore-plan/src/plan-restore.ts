@@ -11,7 +11,7 @@ import {
   describeVerification,
   encryptionNotes,
   type GuessedLease,
-  leaseWarning,
+  formatLeaseWarning,
   planAuthentication,
   prepareRowsAndLeases,
   readAlarmsAndAuthState,
@@ -90,7 +90,7 @@ export async function planRestore(
         ? [describeVerification(verification, summary.revision)]
         : []),
       ...restoreWarnings(state, { alarms, authEnabled: baseState.authEnabled && !hasOwnUsers }),
-      ...(guessedLeases.length === 0 ? [] : [leaseWarning(guessedLeases)]),
+      ...(guessedLeases.length === 0 ? [] : [formatLeaseWarning(guessedLeases)]),
       ...bump.warnings,
     ],
     notes: [...point.notes, ...(hasOwnUsers ? [] : restorePointNotes(state)), ...encryptionNotes(summary)],

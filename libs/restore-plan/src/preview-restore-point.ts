@@ -40,9 +40,9 @@ export async function previewRestorePoint(
   if (revision === summary.revision)
     return { revision, time: new Date(summary.time), isSnapshot: true, verified: isBaseVerified, warnings };
 
-  const { ranges, history, damaged } = await readCatalog();
+  const { ranges, history, damaged: damagedIds } = await readCatalog();
   // A point on a damaged snapshot is resolved like that snapshot itself, so that its restore plan can name the damage.
-  const candidates = damaged.has(snapshot)
+  const candidates = damagedIds.has(snapshot)
     ? history.timelines.flatMap(listRestoreRanges).map((each) => ({ ...each, verifiedUpTo: undefined }))
     : ranges;
   const range = candidates.find(

@@ -81,32 +81,34 @@ export async function selectRestorePoint(
   const openedStore = { store: withRestoreMemo(store), ring };
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? request.revision) !== undefined;
-  const resolved =
+  const resolvedPoint =
     time !== undefined || (isLatest && isPointInTime)
       ? await resolveRestorePoint(openedStore, request, signal)
       : undefined;
-  const warnings = [...(resolved?.warnings ?? [])];
+  const warnings = [...(resolvedPoint?.warnings ?? [])];
   const base = await openNamedSnapshot(
     openedStore.store,
     openedStore.ring,
-    resolved?.snapshot ?? reference,
+    resolvedPoint?.snapshot ?? reference,
     cluster,
     (warning) => warnings.push(warning),
     request.allowIncomplete === true ? 'restore what is left' : 'restore',
   );
-  if (resolved === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
+  if (resolvedPoint === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
   const isNewest = time === 'now' || !isPointInTime;
-  const deleted = isLatest
+  const deletedCount = isLatest
     ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal, isNewest)
     : 0;
-  if (deleted > 0) warnings.push(describeDeletedBackups(deleted));
-  const { revision } = resolved ?? request;
-  if (resolved === undefined && revision !== undefined) {
-    const named = { cluster: base.cluster, snapshot: base.summary.id, revision };
-    await chooseConfirmedPoint(openedStore.store, undefined, () => Promise.resolve(named), signal);
+  if (deletedCount > 0) warnings.push(describeDeletedBackups(deletedCount));
+  const { revision } = resolvedPoint ?? request;
+  if (resolvedPoint === undefined && revision !== undefined) {
+    const namedPoint = { cluster: base.cluster, snapshot: base.summary.id, revision };
+    await chooseConfirmedPoint(openedStore.store, undefined, () => Promise.resolve(namedPoint), signal);
   }
   const notes =
-    resolved?.at === undefined || time === undefined ? [] : [describeRevisionAtTime(time, resolved.at)];
+    resolvedPoint?.at === undefined || time === undefined
+      ? []
+      : [describeRevisionAtTime(time, resolvedPoint.at)];
 
   const listing = await listClusterObjects(base.cluster, signal);
 
@@ -116,10 +118,10 @@ export async function selectRestorePoint(
     if (newerWrite !== undefined) warnings.push(describeNewerWrites(newerWrite, request.isCommandLine));
     if (isPointInTime || !isLatest) {
       // Damage in a later snapshot must not keep an earlier one from being restored.
-      const newest = await ignoreObjectError(findNewestWrite(base, listing, signal), signal);
-      if (newest && newest.revision > (newerWrite?.revision ?? revision ?? base.summary.revision)) {
-        newerWrite = newest;
-        notes.push(describeOmittedWrites(newest));
+      const newestWrite = await ignoreObjectError(findNewestWrite(base, listing, signal), signal);
+      if (newestWrite && newestWrite.revision > (newerWrite?.revision ?? revision ?? base.summary.revision)) {
+        newerWrite = newestWrite;
+        notes.push(describeOmittedWrites(newestWrite));
       }
     }
   }
@@ -128,7 +130,7 @@ export async function selectRestorePoint(
   return {
     base,
     revision,
-    time: resolved?.at?.written ?? (await findWriteTime(base, revision, signal)),
+    time: resolvedPoint?.at?.written ?? (await findWriteTime(base, revision, signal)),
     newerWrite,
     damage: await findSnapshotDamage(base, listing, signal),
     warnings,
@@ -144,11 +146,11 @@ async function findNewestWrite(
   listing: ClusterListing,
   signal: AbortSignal | undefined,
 ): Promise<NewestWrite | undefined> {
-  const latest = await findLatestIntact(cluster, listing);
-  if (latest === undefined) return undefined;
-  const summary = await readSummary(cluster, latest.id);
-  const inChangeLog = await findNewestWriteAfterSnapshot({ cluster, summary }, signal);
-  return inChangeLog ?? { revision: summary.revision, time: new Date(summary.time) };
+  const latestSnapshot = await findLatestIntact(cluster, listing);
+  if (latestSnapshot === undefined) return undefined;
+  const summary = await readSummary(cluster, latestSnapshot.id);
+  const changeLogWrite = await findNewestWriteAfterSnapshot({ cluster, summary }, signal);
+  return changeLogWrite ?? { revision: summary.revision, time: new Date(summary.time) };
 }
 
 async function findWriteTime(

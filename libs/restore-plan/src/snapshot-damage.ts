@@ -2,7 +2,7 @@
 import { findMissingObjectsWarning } from '@etcd-kloset/catalog';
 import { type ClusterListing, ignoreObjectError, readChunk, readTable } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { chunksOfSnapshot } from '@etcd-kloset/restore';
+import { listSnapshotChunks } from '@etcd-kloset/restore';
 
 /** The objects of a snapshot that the listing of its store lacks, or shows with a wrong size. */
 export interface SnapshotDamage {
@@ -26,7 +26,7 @@ export async function findSnapshotDamage(
   if (loss !== undefined) return undefined;
   const warning = await ignoreObjectError(findMissingObjectsWarning(cluster, listing, summary.id), signal);
   if (warning === undefined) return undefined;
-  const chunks = [...chunksOfSnapshot(snapshot, { database: true, attachments: false })];
+  const chunks = [...listSnapshotChunks(snapshot, { database: true, attachments: false })];
   return {
     chunks: new Set(chunks.flatMap(([digest, size]) => (listing.chunks.get(digest) === size ? [] : digest))),
     tables: map.tables.flatMap(({ digest, size }) => (listing.tables.get(digest) === size ? [] : digest)),
@@ -48,7 +48,7 @@ export async function requireNeededObjects(
 ): Promise<void> {
   if (damage === undefined) return;
   for (const digest of damage.tables) await readTable(state.cluster, digest);
-  for (const [digest, size] of chunksOfSnapshot(state, { database: true, attachments: false }))
+  for (const [digest, size] of listSnapshotChunks(state, { database: true, attachments: false }))
     if (damage.chunks.has(digest)) await readChunk(state.cluster, digest, size);
 }
 

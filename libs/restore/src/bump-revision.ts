@@ -16,7 +16,7 @@ const SCHEDULED = Buffer.from('scheduledCompactRev');
  *
  * @throws SnapshotOperationError `restore.bad-bump`
  */
-export function bumpedRevision(lastMain: number, bumpRevision: number): number {
+export function computeBumpedRevision(lastMain: number, bumpRevision: number): number {
   if (Number.isSafeInteger(bumpRevision) && bumpRevision > 0 && Number.isSafeInteger(lastMain + bumpRevision))
     return lastMain + bumpRevision;
   throw new SnapshotOperationError(
@@ -29,8 +29,8 @@ export function bumpedRevision(lastMain: number, bumpRevision: number): number {
 }
 
 /** The row that a bump adds: a revision with an empty value. */
-export function bumpedRow(revision: number): PlainBucketRow {
-  return { key: revisionKey(revision), value: new Uint8Array(0) };
+export function buildBumpedRow(revision: number): PlainBucketRow {
+  return { key: buildRevisionKey(revision), value: new Uint8Array(0) };
 }
 
 export function isMetaBucket(name: Uint8Array): boolean {
@@ -43,7 +43,7 @@ export function withScheduledCompaction(
   revision: number,
 ): readonly PlainBucketRow[] {
   const otherRows = meta.filter(({ key }) => !SCHEDULED.equals(key));
-  return [...otherRows, { key: SCHEDULED, value: revisionKey(revision) }].sort((a, b) =>
+  return [...otherRows, { key: SCHEDULED, value: buildRevisionKey(revision) }].sort((a, b) =>
     Buffer.compare(a.key, b.key),
   );
 }
@@ -73,7 +73,7 @@ export function requireBumpable({ id, encoding }: Pick<SnapshotSummary, 'id' | '
   );
 }
 
-function revisionKey(revision: number): Buffer {
+function buildRevisionKey(revision: number): Buffer {
   const key = Buffer.alloc(REVISION_KEY_SIZE);
   writeRevisionKey(key, 0, revision, 0, false);
   return key;

@@ -33,7 +33,7 @@ export function buildEtcdutlCommands(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   options: FileCommandOptions,
 ): MemberCommand[] {
-  const members = knownMembers(snapshot);
+  const members = findKnownMembers(snapshot);
   if (members === undefined) return [buildGenericEtcdutlCommand(snapshot, options)];
   return [...members].map(([name, peerUrls]) => ({
     name,
@@ -49,7 +49,7 @@ export function buildGenericEtcdutlCommand(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   options: FileCommandOptions,
 ): MemberCommand {
-  const members = knownMembers(snapshot);
+  const members = findKnownMembers(snapshot);
   if (members?.size === 1) return buildEtcdutlCommands(snapshot, options)[0]!;
   const initialCluster = members ?? new Map([[ANY.name, [ANY.url]]]);
   return {
@@ -70,7 +70,7 @@ function formatMemberCommand(
 }
 
 /** Returns the peer URLs of the voters by name, or undefined if any voter's name or URLs are unknown. */
-function knownMembers({
+function findKnownMembers({
   summary,
   keySubset,
 }: Pick<OpenedSnapshot, 'summary' | 'keySubset'>): InitialCluster | undefined {
@@ -80,8 +80,8 @@ function knownMembers({
     .filter(({ learner }) => !learner)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const members = new Map(voters.map(({ name, peerUrls }) => [name, peerUrls]));
-  const isWhole =
+  const isComplete =
     members.size === voters.length &&
     voters.every(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
-  return voters.length > 0 && isWhole ? members : undefined;
+  return voters.length > 0 && isComplete ? members : undefined;
 }

@@ -11,8 +11,8 @@ import { REVISION_KEY_SIZE, StatusHash, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { AUTH_BUCKETS } from './authentication/auth-state.ts';
 import {
-  bumpedRevision,
-  bumpedRow,
+  computeBumpedRevision,
+  buildBumpedRow,
   isMetaBucket,
   missingMetaError,
   withScheduledCompaction,
@@ -60,34 +60,36 @@ export async function planFileLayout(
     Buffer.compare(a.name, b.name),
   );
   const planner = new BoltPlanner({ pageSize: summary.pageSize });
-  const backedUp = new StatusHash();
+  const originalStatusHash = new StatusHash();
   const writtenHash = new StatusHash();
   const buckets: { name: Uint8Array; rows: readonly PlainBucketRow[] }[] = [];
   let total = 0;
-  let last = 0;
-  let bumped: number | undefined;
+  let lastRevision = 0;
+  let revisionAfterBump: number | undefined;
   for (const bucket of sortedBuckets) {
     const { name } = bucket;
     let { rows } = bucket;
     planner.startBucket(name, bucket.sequence);
-    for (const status of [backedUp, writtenHash]) status.addBucket(name);
+    for (const status of [originalStatusHash, writtenHash]) status.addBucket(name);
     if (isKeyBucket(name)) {
-      const plannedTotals = await totalKeyRows(map.rowChunks, loadTable, planner);
+      const plannedTotals = await tallyKeyRows(map.rowChunks, loadTable, planner);
       const originalTotals =
-        original === undefined ? plannedTotals : await totalKeyRows(original.map.rowChunks, loadTable);
+        original === undefined ? plannedTotals : await tallyKeyRows(original.map.rowChunks, loadTable);
       total = originalTotals.count;
-      backedUp.addRowByCrc(originalTotals.crc, originalTotals.bytes);
+      originalStatusHash.addRowByCrc(originalTotals.crc, originalTotals.bytes);
       writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
-      last = plannedTotals.lastMain;
+      lastRevision = plannedTotals.lastMain;
       // In a restore of one prefix, the last revision may belong to other keys, but clients have seen it.
-      const end = keySubset === undefined ? last : Math.max(last, summary.revision);
-      if (bumpRevision !== 0) bumped = bumpedRevision(end, bumpRevision);
-      if (bumped !== undefined || end > last) rows = [bumpedRow(bumped ?? end)];
+      const end = keySubset === undefined ? lastRevision : Math.max(lastRevision, summary.revision);
+      if (bumpRevision !== 0) revisionAfterBump = computeBumpedRevision(end, bumpRevision);
+      if (revisionAfterBump !== undefined || end > lastRevision)
+        rows = [buildBumpedRow(revisionAfterBump ?? end)];
     } else {
-      for (const { key, value } of rows) backedUp.addRow(key, value);
-      // `bumped` is already set here, because the bucket `meta` sorts after `key`.
-      const compacted = bumped ?? findLaterCompactRevision(snapshot);
-      if (compacted !== undefined && isMetaBucket(name)) rows = withScheduledCompaction(rows, compacted);
+      for (const { key, value } of rows) originalStatusHash.addRow(key, value);
+      // `revisionAfterBump` is already set here, because the bucket `meta` sorts after `key`.
+      const compactedRevision = revisionAfterBump ?? findLaterCompactRevision(snapshot);
+      if (compactedRevision !== undefined && isMetaBucket(name))
+        rows = withScheduledCompaction(rows, compactedRevision);
       if (isLeaseBucket(name)) rows = leases ?? rows;
       const text = Buffer.from(name).toString();
       // A restore of one prefix omits the users and roles of the whole cluster.
@@ -101,20 +103,21 @@ export async function planFileLayout(
     buckets.push({ name, rows });
   }
   // The expected hash is unknown for a snapshot that has lost rows.
-  const isWhole = snapshot.loss === undefined;
-  const { statusHash, rows: stated } = original?.summary ?? summary;
-  if (isWhole && (total !== stated.total || backedUp.value() !== statusHash)) {
+  const isComplete = snapshot.loss === undefined;
+  const { statusHash, rows: recordedRows } = original?.summary ?? summary;
+  if (isComplete && (total !== recordedRows.total || originalStatusHash.value() !== statusHash)) {
     throw restoreMismatchError(
       summary.id,
-      `its status hash is ${backedUp.value()} with ${total} rows, not ${statusHash} with ${stated.total}`,
+      `its status hash is ${originalStatusHash.value()} with ${total} rows, not ${statusHash} with ${recordedRows.total}`,
     );
   }
-  if (bumped !== undefined && !buckets.some(({ name }) => isMetaBucket(name))) throw missingMetaError();
+  if (revisionAfterBump !== undefined && !buckets.some(({ name }) => isMetaBucket(name)))
+    throw missingMetaError();
   return {
     plan: planner.finish(),
     buckets,
     statusHash: writtenHash.value(),
-    revision: Math.max(isWhole ? summary.revision : last, bumped ?? 0),
+    revision: Math.max(isComplete ? summary.revision : lastRevision, revisionAfterBump ?? 0),
   };
 }
 
@@ -131,7 +134,7 @@ interface RowTotals {
  *
  * @param planner receives the size of each row
  */
-async function totalKeyRows(
+async function tallyKeyRows(
   chunks: readonly RowChunk[],
   loadTable: LoadTable,
   planner?: BoltPlanner,

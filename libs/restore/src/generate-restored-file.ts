@@ -103,21 +103,21 @@ async function planFileFromRows(
     const chunk = await openChunk(digest);
     otherBuckets.push(...decodeBucketsPayload(chunk.index, chunk.values));
   }
-  if (snapshot.loss !== undefined) otherBuckets.push(...emptyBuckets(snapshot, otherBuckets));
+  if (snapshot.loss !== undefined) otherBuckets.push(...listEmptyBuckets(snapshot, otherBuckets));
   const ownLeases = otherBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
   const { rowChunks, leases } =
     snapshot.original === undefined
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
       : await selectRowsAndLeasesToRestore(snapshot, ownLeases, loadTable);
   const map = { ...snapshot.map, rowChunks };
-  const laidOut = await planFileLayout(
+  const fileLayout = await planFileLayout(
     { ...snapshot, map },
     otherBuckets,
     leases?.rows,
     loadTable,
     bumpRevision,
   );
-  const { plan, buckets, statusHash, revision } = laidOut;
+  const { plan, buckets, statusHash, revision } = fileLayout;
 
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
     const output = new DigestedParts(digest);
@@ -135,8 +135,8 @@ async function planFileFromRows(
         for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
           for (let i = 0; i < block.count; i++) {
             const chunk = block.chunk[i]!;
-            const decoded = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-            if (!writeAndVerifyRow(writer, decoded, block.index[i]!, block.length[i]!, block.crc[i]!))
+            const decodedChunk = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
+            if (!writeAndVerifyRow(writer, decodedChunk, block.index[i]!, block.length[i]!, block.crc[i]!))
               throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
             chunks.markRowConsumed(chunk);
             if (output.isFull) yield* output.drain();
@@ -165,7 +165,7 @@ async function planFileFromRows(
 }
 
 /** Returns an empty bucket for each lost one, because etcd does not start without its buckets. */
-function emptyBuckets({ summary }: OpenedSnapshot, otherBuckets: readonly PlainBucket[]): PlainBucket[] {
+function listEmptyBuckets({ summary }: OpenedSnapshot, otherBuckets: readonly PlainBucket[]): PlainBucket[] {
   const bucketNames = new Set(otherBuckets.map(({ name }) => Buffer.from(name).toString('latin1')));
   return summary.buckets
     .map(({ name, sequence }) => ({
@@ -205,12 +205,12 @@ function writeAndVerifyRow(
 ): boolean {
   if (row >= rows.count || rows.size(row) !== size) return false;
   const keySize = rows.keySize(row);
-  let isRight = false;
+  let isVerified = false;
   writer.writeRowInPlace(keySize, size - keySize, (output, at) => {
     rows.write(row, output, at);
-    isRight = crc32c(output.subarray(at, at + size)) === crc;
+    isVerified = crc32c(output.subarray(at, at + size)) === crc;
   });
-  return isRight;
+  return isVerified;
 }
 
 function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: LoadTable): RestoredFile {
@@ -225,8 +225,8 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
       for (let i = 0; i < block.count; i++) {
         const chunk = block.chunk[i]!;
         const row = block.index[i]!;
-        const decoded = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-        const decodedRow = decoded[row];
+        const decodedChunk = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
+        const decodedRow = decodedChunk[row];
         if (
           decodedRow === undefined ||
           decodedRow.number !== block.main[i] ||
@@ -284,10 +284,10 @@ class DigestedParts {
 
   /** Adds the next part, which must be in a buffer from `nextBuffer`. */
   readonly add = (bytes: Uint8Array): void => {
-    const digesting = this.#digest.update(bytes as Uint8Array<ArrayBuffer>);
+    const digestPromise = this.#digest.update(bytes as Uint8Array<ArrayBuffer>);
     // A failure is thrown later, when `drain` awaits this promise.
-    digesting.catch(() => undefined);
-    this.#digesting.push(digesting);
+    digestPromise.catch(() => undefined);
+    this.#digesting.push(digestPromise);
   };
 
   /** Whether the caller should drain parts with `drain` before it adds more. */

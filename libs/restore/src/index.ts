@@ -6,9 +6,9 @@ export {
   removeRestoredHostFiles,
 } from './attachments/restore-host-files.ts';
 export { type AttachedFile, readAttachments } from './attachments/read-attachments.ts';
-export { staticPodArchive } from './attachments/static-pod-archive.ts';
+export { buildStaticPodArchive } from './attachments/static-pod-archive.ts';
 export { requireNoConflicts, writeAttachments } from './attachments/write-attachments.ts';
-export { bumpedRow, requireBumpable } from './bump-revision.ts';
+export { buildBumpedRow, requireBumpable } from './bump-revision.ts';
 export { OWN_PREFIX } from './data-dir/target-folder.ts';
 export {
   computeClusterId,
@@ -49,7 +49,7 @@ export {
   parseAlarm,
   type StoredAlarm,
   parseLeaseTtls,
-  storedLeases,
+  readStoredLeases,
   readStoredMembers,
   type StoredState,
   readAlarmsAndAuthState,
@@ -80,10 +80,10 @@ export { formatRecoverySheet } from './instructions/recovery-sheet.ts';
 export {
   type RestorePointChoice,
   restorePointArguments,
-  storeDescriptionArguments,
+  buildStoreDescriptionArguments,
   type StoreDescription,
 } from './instructions/command-arguments.ts';
-export { type GuessedLease, LEASE_SECONDS, leaseRow } from './lease-rows.ts';
+export { type GuessedLease, LEASE_SECONDS, buildLeaseRow } from './lease-rows.ts';
 export {
   deriveSnapshotAtRevision,
   findNameAmbiguity,
@@ -93,19 +93,19 @@ export {
   requireUnambiguousName,
   requireRevisionInSnapshot,
   type RevisionRange,
-  revisionRange,
+  getRevisionRange,
 } from './opened-snapshot.ts';
 export { findLaterCompactRevision, prepareRowsAndLeases } from './rows-for-revision-or-prefix.ts';
 export {
   describeVerification,
   determineVerificationStatus,
-  leaseWarning,
+  formatLeaseWarning,
   restorePointNotes,
   encryptionNotes,
-  attachmentNotes,
+  listAttachmentNotes,
   requireNoMismatch,
   restoreWarnings,
-  alarmAndAuthWarnings,
+  listAlarmAndAuthWarnings,
 } from './restore-notices.ts';
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';
@@ -127,7 +127,7 @@ export {
 export {
   AWS_LIST,
   estimateThaw,
-  defaultPriceList,
+  getDefaultPriceList,
   parsePriceList,
   type PriceList,
   THAW_TIERS,
@@ -136,9 +136,9 @@ export {
 } from './thaw/estimate.ts';
 export {
   type Amount,
-  chunksOfRecord,
-  chunksOfSnapshot,
-  chunksToRead,
+  listRecordChunks,
+  listSnapshotChunks,
+  listChunksToRead,
   type ColdChunk,
   isThawComplete,
   mergePlans,

@@ -61,29 +61,33 @@ export class KeyLeases {
     const rows = this.#snapshotRows.filter(
       ({ key }) => !onlyUsed || this.#usedLeases.has(decodeLeaseId(key)),
     );
-    const missing = Map.groupBy(this.#missing.values(), ([lease]) => lease);
-    const guessed: GuessedLease[] = [];
-    for (const [lease, entries] of missing) {
+    const missingByLease = Map.groupBy(this.#missing.values(), ([lease]) => lease);
+    const guessedLeases: GuessedLease[] = [];
+    for (const [lease, entries] of missingByLease) {
       const keys = entries.map(([, key]) => key);
       const recordedTtl = this.#recordedTtls?.get(lease);
       const ttlSeconds =
         recordedTtl ??
         (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
       if (recordedTtl === undefined)
-        guessed.push({ id: lease.toString(16).padStart(16, '0'), ttlSeconds, keys });
-      rows.push(leaseRow(lease, ttlSeconds));
+        guessedLeases.push({ id: lease.toString(16).padStart(16, '0'), ttlSeconds, keys });
+      rows.push(buildLeaseRow(lease, ttlSeconds));
     }
-    return { rows: rows.sort((a, b) => Buffer.compare(a.key, b.key)), made: missing.size, guessed };
+    return {
+      rows: rows.sort((a, b) => Buffer.compare(a.key, b.key)),
+      made: missingByLease.size,
+      guessed: guessedLeases,
+    };
   }
 }
 
 /** Encodes a row of etcd's bucket `lease`. */
-export function leaseRow(lease: bigint, seconds: number): PlainBucketRow {
-  return { key: leaseKey(lease), value: leaseValue(lease, seconds) };
+export function buildLeaseRow(lease: bigint, seconds: number): PlainBucketRow {
+  return { key: encodeLeaseKey(lease), value: encodeLeaseValue(lease, seconds) };
 }
 
 /** etcd's key for a lease is its id in big-endian order (server/lease/lessor.go). */
-function leaseKey(lease: bigint): Buffer {
+function encodeLeaseKey(lease: bigint): Buffer {
   const key = Buffer.alloc(8);
   key.writeBigUInt64BE(lease);
   return key;
@@ -94,13 +98,13 @@ function decodeLeaseId(key: Uint8Array): bigint {
 }
 
 /** leasepb.Lease: 1 ID, 2 TTL, both varints. */
-function leaseValue(lease: bigint, seconds: number): Buffer {
+function encodeLeaseValue(lease: bigint, seconds: number): Buffer {
   return Buffer.from([0x08, ...encodeVarint(lease), 0x10, ...encodeVarint(BigInt(seconds))]);
 }
 
 function encodeVarint(value: bigint): number[] {
   const bytes: number[] = [];
-  let rest = value;
-  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
-  return [...bytes, Number(rest)];
+  let remainingBits = value;
+  for (; remainingBits > 0x7fn; remainingBits >>= 7n) bytes.push(Number(remainingBits & 0x7fn) | 0x80);
+  return [...bytes, Number(remainingBits)];
 }

@@ -17,7 +17,7 @@ import {
   readSegmentsAfter,
   SKEW_MS,
   type StoredSegment,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import {
   createEventLoopYielder,
@@ -71,11 +71,11 @@ export async function requireUnambiguousName({
     );
   }
   const otherSummary = await ignoreObjectError(readSummary(cluster, insteadOf));
-  const before = otherSummary === undefined ? insteadOf : describeSnapshotOrigin(otherSummary);
+  const otherOrigin = otherSummary === undefined ? insteadOf : describeSnapshotOrigin(otherSummary);
   if (summary.source === 'file' && summary.encoding === 'rows' && summary.rows.total === 0) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
-      `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${before}`,
+      `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherOrigin}`,
       {
         advice: `Name the snapshot that you mean: ${insteadOf} or ${id}.`,
         context: { snapshot: id, insteadOf },
@@ -88,8 +88,8 @@ export async function requireUnambiguousName({
   // An imported file or an unreadable snapshot does not say which etcd it is from.
   const message =
     otherSummary?.source === 'cluster'
-      ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${before}`
-      : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${before}`;
+      ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${otherOrigin}`
+      : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherOrigin}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
     advice:
       `Name the snapshot that you mean: ${choices.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
@@ -122,9 +122,10 @@ export function describeSnapshotOrigin({
   encoding,
 }: SnapshotSummary): string {
   const members = etcd.members.map(({ name, id: memberId }) => name || memberId).join(', ');
-  const from = source === 'file' ? 'a file' : members === '' ? 'a cluster' : `the cluster of ${members}`;
+  const originText =
+    source === 'file' ? 'a file' : members === '' ? 'a cluster' : `the cluster of ${members}`;
   const size = encoding === 'rows' ? `, ${rows.total} rows` : '';
-  return `${id} (${time.slice(0, 19)}Z, from ${from}, revision ${revision}${size})`;
+  return `${id} (${time.slice(0, 19)}Z, from ${originText}, revision ${revision}${size})`;
 }
 
 /** The revisions whose state a snapshot holds. */
@@ -137,19 +138,19 @@ export interface RevisionRange {
  * A snapshot holds every revision since its last compaction. An undecoded database can be restored only at
  * its last revision.
  */
-export function revisionRange({
+export function getRevisionRange({
   revision,
   compactRevision,
   encoding,
 }: Pick<SnapshotSummary, 'revision' | 'compactRevision' | 'encoding'>): RevisionRange {
   // An etcd without any write is at revision 1.
-  const to = Math.max(1, revision);
-  return { from: encoding === 'rows' ? Math.max(1, compactRevision) : to, to };
+  const endRevision = Math.max(1, revision);
+  return { from: encoding === 'rows' ? Math.max(1, compactRevision) : endRevision, to: endRevision };
 }
 
 /** @throws SnapshotOperationError `moment.compacted`, `moment.ahead` */
 export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: number): void {
-  const { from, to } = revisionRange(summary);
+  const { from, to } = getRevisionRange(summary);
   if (revision >= from && revision <= to) return;
   const { id, cluster, encoding } = summary;
   const isBefore = revision < from;
@@ -173,7 +174,7 @@ export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: nu
 
 /** Whether a revision is newer than the snapshot, so that the change log has to be replayed. */
 function needsReplay(summary: SnapshotSummary, revision: number): boolean {
-  return summary.encoding === 'rows' && revision > revisionRange(summary).to;
+  return summary.encoding === 'rows' && revision > getRevisionRange(summary).to;
 }
 
 /**
@@ -206,17 +207,17 @@ export async function deriveSnapshotAtRevision(
   const { cluster, summary, map } = snapshot;
   if (needsReplay(summary, revision)) return replayForRestore(snapshot, revision, signal);
   requireRevisionInSnapshot(summary, revision);
-  if (revision === revisionRange(summary).to) return snapshot;
+  if (revision === getRevisionRange(summary).to) return snapshot;
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   const yieldIfDue = createEventLoopYielder(signal);
   let total = 0;
-  let last = 0;
+  let lastRevision = 0;
   reading: for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       if (block.main[i]! > revision) break reading;
       markLive(rowTrackers[block.chunk[i]!]!, block.index[i]!, block.length[i]!);
-      last = block.main[i]!;
+      lastRevision = block.main[i]!;
       total++;
     }
   }
@@ -225,7 +226,7 @@ export async function deriveSnapshotAtRevision(
     // A bumped revision leaves revision numbers without any row.
     summary: {
       ...summary,
-      revision: Math.max(last, summary.compactRevision),
+      revision: Math.max(lastRevision, summary.compactRevision),
       rows: { ...summary.rows, total },
     },
     map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
@@ -250,8 +251,9 @@ async function replayForRestore(
     signal,
   });
   let { compactRevision } = snapshot.summary;
-  for (const { compacted: [at, upTo] = [0, 0] } of replayed)
-    if (at < revision) compactRevision = Math.max(compactRevision, Math.min(at, upTo));
+  for (const { compacted: [compactedAt, compactedUpTo] = [0, 0] } of replayed)
+    if (compactedAt < revision)
+      compactRevision = Math.max(compactRevision, Math.min(compactedAt, compactedUpTo));
   return {
     ...state,
     summary: { ...state.summary, compactRevision },
@@ -272,7 +274,7 @@ async function readLeaseTtlsBefore(
     new Date(Math.max(1, takenAtMs - LEASE_LOOKBACK_MS)),
     signal,
   )) {
-    if (timeOfId(segment.id).getTime() > takenAtMs + SKEW_MS) break;
+    if (parseIdTime(segment.id).getTime() > takenAtMs + SKEW_MS) break;
     if (segment.etcdCluster === summary.etcd.clusterId) ownSegments.push(segment);
   }
   return collectLeaseTtls(ownSegments, revision);

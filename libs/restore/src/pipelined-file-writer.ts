@@ -69,21 +69,21 @@ export class PipelinedFileWriter {
 }
 
 async function writeAll(handle: FileHandle, parts: readonly Buffer[], position: number): Promise<void> {
-  let at = position;
+  let offset = position;
   for (let remainingParts = parts; remainingParts.length > 0;) {
-    const { bytesWritten } = await handle.writev(remainingParts, at);
-    at += bytesWritten;
+    const { bytesWritten } = await handle.writev(remainingParts, offset);
+    offset += bytesWritten;
     remainingParts = dropLeadingBytes(remainingParts, bytesWritten);
   }
 }
 
 /** Returns the parts without their first `bytes` bytes. */
 function dropLeadingBytes(parts: readonly Buffer[], bytes: number): readonly Buffer[] {
-  let [first, ...otherParts] = parts;
+  let [firstPart, ...otherParts] = parts;
   let bytesLeft = bytes;
-  while (first !== undefined && first.length <= bytesLeft) {
-    bytesLeft -= first.length;
-    [first, ...otherParts] = otherParts;
+  while (firstPart !== undefined && firstPart.length <= bytesLeft) {
+    bytesLeft -= firstPart.length;
+    [firstPart, ...otherParts] = otherParts;
   }
-  return first === undefined ? [] : [first.subarray(bytesLeft), ...otherParts];
+  return firstPart === undefined ? [] : [firstPart.subarray(bytesLeft), ...otherParts];
 }

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { attachmentNotes, encryptionNotes, restoreWarnings } from './restore-notices.ts';
+import { listAttachmentNotes, encryptionNotes, restoreWarnings } from './restore-notices.ts';
 
 const plain = {
   proof: 'proven',
@@ -51,7 +51,7 @@ describe('restoreWarnings', () => {
 
   it('names the attached files', () => {
     const attachment = { name: 'pki/ca.crt', size: 1, mode: 0o600, sha256: '', chunks: [] };
-    expect(attachmentNotes(of({ attachments: [attachment] }).summary)).toEqual([
+    expect(listAttachmentNotes(of({ attachments: [attachment] }).summary)).toEqual([
       expect.stringMatching(/a file was attached \(pki\/ca\.crt\).*--attachments/),
     ]);
   });

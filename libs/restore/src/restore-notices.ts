@@ -18,8 +18,8 @@ export function restoreWarnings(
       : [
           `${describeLoss(loss)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
         ]),
-    ...proofWarnings(summary),
-    ...alarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
+    ...listProofWarnings(summary),
+    ...listAlarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
     ...(summary.encoding === 'opaque'
       ? [
           `the database could not be decoded, so it was stored unchanged: ${summary.opaqueReason ?? 'the reason is unknown'}`,
@@ -50,7 +50,7 @@ export function restorePointNotes({
 const MAX_KEYS_NAMED = 5;
 
 /** Names the keys whose lease got a default TTL. Locks are named first, and Kubernetes events last. */
-export function leaseWarning(leases: readonly GuessedLease[]): string {
+export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
   const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) =>
     keys.map((key) => ({ id, ttlSeconds, key })),
   );
@@ -89,11 +89,11 @@ export function describeVerification(
   revision: number,
 ): string {
   if (status === 'verified') return `revision ${revision} is verified against etcd's own hashes`;
-  const upTo =
+  const verificationText =
     verifiedUpTo === undefined ? 'no revision is verified' : `it is verified up to revision ${verifiedUpTo}`;
   if (status === 'mismatch')
-    return `the restored data may be wrong: ${reason ?? 'a hash differs'}; ${upTo}. Restore a verified revision if you can`;
-  return `revision ${revision} is unverified, because no hash from etcd covers it; ${upTo}`;
+    return `the restored data may be wrong: ${reason ?? 'a hash differs'}; ${verificationText}. Restore a verified revision if you can`;
+  return `revision ${revision} is unverified, because no hash from etcd covers it; ${verificationText}`;
 }
 
 /**
@@ -115,15 +115,15 @@ export function requireNoMismatch(verification: Verification | undefined, revisi
 export function encryptionNotes({ kubernetes }: Pick<OpenedSnapshot['summary'], 'kubernetes'>): string[] {
   return (kubernetes?.encrypted ?? []).map(({ provider, key, resources, values }) => {
     // A count of 0 means that the values were not counted.
-    const many = values === 0 ? 'values' : values === 1 ? '1 value' : `${values} values`;
+    const countText = values === 0 ? 'values' : values === 1 ? '1 value' : `${values} values`;
     return (
-      `Kubernetes encrypted ${many} of ${resources.join(', ')} itself (provider ${provider}, key ${key}): ` +
+      `Kubernetes encrypted ${countText} of ${resources.join(', ')} itself (provider ${provider}, key ${key}): ` +
       'they cannot be read without the EncryptionConfiguration or the KMS that has this key'
     );
   });
 }
 
-function proofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']): string[] {
+function listProofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']): string[] {
   if (proof === 'mismatch') {
     return [`the cluster was corrupt when this snapshot was taken: ${proofReason ?? 'its members differed'}`];
   }
@@ -138,13 +138,13 @@ function proofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']
  *
  * @param isVerified whether the members confirmed the data, so that it is intact despite a CORRUPT alarm
  */
-export function alarmAndAuthWarnings(
+export function listAlarmAndAuthWarnings(
   { alarms, authEnabled }: Pick<StoredState, 'alarms' | 'authEnabled'>,
   subject: 'snapshot' | 'member',
   isVerified = false,
 ): string[] {
   return [
-    ...alarmWarnings(alarms, subject, isVerified),
+    ...listAlarmWarnings(alarms, subject, isVerified),
     ...(authEnabled
       ? [
           `authentication is enabled in this ${subject}: its users, roles and passwords are restored, including those that were changed since`,
@@ -153,24 +153,24 @@ export function alarmAndAuthWarnings(
   ];
 }
 
-function alarmWarnings(alarms: readonly StoredAlarm[], subject: string, isVerified: boolean): string[] {
+function listAlarmWarnings(alarms: readonly StoredAlarm[], subject: string, isVerified: boolean): string[] {
   return alarms.map(({ memberId, alarm }) => {
-    const restored = `the ${subject} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
+    const alarmMessage = `the ${subject} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
     if (alarm === 'NOSPACE') {
-      return `${restored}: etcd accepts no writes until you free space (--quota-backend-bytes, etcdctl defrag) and run \`etcdctl alarm disarm\``;
+      return `${alarmMessage}: etcd accepts no writes until you free space (--quota-backend-bytes, etcdctl defrag) and run \`etcdctl alarm disarm\``;
     }
     if (alarm === 'CORRUPT' && isVerified) {
-      return `${restored}: etcd rejects almost every request until you run \`etcdctl alarm disarm\`. The members verified this snapshot, so an older one would only lose data`;
+      return `${alarmMessage}: etcd rejects almost every request until you run \`etcdctl alarm disarm\`. The members verified this snapshot, so an older one would only lose data`;
     }
     if (alarm === 'CORRUPT') {
-      return `${restored}: that member's data was found to be corrupt. Choose an older snapshot if you can; \`etcdctl alarm disarm\` clears the alarm`;
+      return `${alarmMessage}: that member's data was found to be corrupt. Choose an older snapshot if you can; \`etcdctl alarm disarm\` clears the alarm`;
     }
-    return `${restored}: see \`etcdctl alarm list\``;
+    return `${alarmMessage}: see \`etcdctl alarm list\``;
   });
 }
 
 /** Says how `restore` writes the files that are attached to a snapshot. */
-export function attachmentNotes({ attachments }: OpenedSnapshot['summary']): string[] {
+export function listAttachmentNotes({ attachments }: OpenedSnapshot['summary']): string[] {
   if (attachments.length === 0) return [];
   const names = attachments.map(({ name }) => name);
   const shownNames = names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '');

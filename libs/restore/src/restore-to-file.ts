@@ -11,7 +11,7 @@ import {
   type Verification,
 } from '@etcd-kloset/snapshot-io';
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
-import { leaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
+import { formatLeaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
 import { isPrepared } from './rows-for-revision-or-prefix.ts';
 import { syncFolder } from './symlink-safe-folders.ts';
@@ -70,41 +70,41 @@ async function writeRestoredFile(
     (name.includes('.partial-') && hasTemporarySuffix(name));
   await removeLeftovers(path.dirname(file), isPartial, observer);
   raiseMmapThreshold();
-  const partial = `${file}.partial-${newTemporarySuffix()}`;
+  const temporaryFile = `${file}.partial-${newTemporarySuffix()}`;
   let handle: FileHandle | undefined;
   let writes: PipelinedFileWriter | undefined;
   try {
     const cluster = abortableCluster(snapshot.cluster, signal);
-    const restored = await planRestoredFile({ ...snapshot, cluster }, work, { bumpRevision });
-    const { statusHash, revision, leasesMade } = restored;
-    if (restored.guessedLeases.length > 0 && !isPrepared(snapshot))
-      observer.warn?.(leaseWarning(restored.guessedLeases));
+    const restoredFile = await planRestoredFile({ ...snapshot, cluster }, work, { bumpRevision });
+    const { statusHash, revision, leasesMade } = restoredFile;
+    if (restoredFile.guessedLeases.length > 0 && !isPrepared(snapshot))
+      observer.warn?.(formatLeaseWarning(restoredFile.guessedLeases));
     const verification = await determineVerificationStatus(snapshot);
     // The proof of a snapshot is already part of `restoreWarnings`.
     if (snapshot.verify !== undefined)
       (verification.status === 'verified' ? observer.note : observer.warn)?.(
         describeVerification(verification, snapshot.summary.revision),
       );
-    handle = await open(partial, 'wx', 0o600);
+    handle = await open(temporaryFile, 'wx', 0o600);
     const progress = throttleProgress(observer);
     writes = new PipelinedFileWriter(handle);
-    const parts = restored.parts();
+    const parts = restoredFile.parts();
     let step = await parts.next();
     for (; step.done !== true; step = await parts.next()) {
       signal?.throwIfAborted();
       await writes.add(step.value);
-      progress({ stage: 'restore', bytes: writes.bytes, expected: restored.size });
+      progress({ stage: 'restore', bytes: writes.bytes, expected: restoredFile.size });
     }
     await writes.finish();
     await handle.close();
     handle = undefined;
-    await publishFile(partial, file);
+    await publishFile(temporaryFile, file);
     const { sha256 } = step.value;
     return { file, size: writes.bytes, sha256, statusHash, revision, bumpRevision, leasesMade, verification };
   } catch (error) {
     await writes?.waitForPendingIo().catch(() => undefined);
     await handle?.close().catch(() => undefined);
-    await unlink(partial).catch(() => undefined);
+    await unlink(temporaryFile).catch(() => undefined);
     throw outputError(file, error);
   }
 }

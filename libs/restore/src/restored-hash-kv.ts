@@ -27,7 +27,7 @@ import {
   WorkerThreads,
   RowChunks,
 } from '@etcd-kloset/snapshot-io';
-import { bumpedRevision, bumpedRow } from './bump-revision.ts';
+import { computeBumpedRevision, buildBumpedRow } from './bump-revision.ts';
 
 interface RestoredHashKV {
   readonly hash: number;
@@ -60,13 +60,17 @@ export async function computeExpectedHashKV(
     const seed = randomBytes(16);
     const lastMain = await gatherRows(snapshot, threads, seed, log, signal);
     const end = snapshot.keySubset === undefined ? lastMain : Math.max(lastMain, summary.revision);
-    const bumped = bumpRevision === 0 ? 0 : bumpedRevision(end, bumpRevision);
-    if (bumped !== 0 || end > lastMain) addBumpedRow(log, Math.max(bumped, end), seed);
+    const revisionAfterBump = bumpRevision === 0 ? 0 : computeBumpedRevision(end, bumpRevision);
+    if (revisionAfterBump !== 0 || end > lastMain) addBumpedRow(log, Math.max(revisionAfterBump, end), seed);
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
     // An etcd that was never written to is at revision 1.
-    const revision = Math.max(1, snapshot.loss === undefined ? summary.revision : lastMain, bumped);
-    const compactRevision = Math.max(summary.compactRevision, bumped);
+    const revision = Math.max(
+      1,
+      snapshot.loss === undefined ? summary.revision : lastMain,
+      revisionAfterBump,
+    );
+    const compactRevision = Math.max(summary.compactRevision, revisionAfterBump);
     const [hash] = await runWithYields(hashKVInSteps(rows, revision, [compactRevision]), signal);
     return { hash: hash!, revision, compactRevision };
   } finally {
@@ -95,18 +99,18 @@ async function gatherRows(
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
-      const ofChunk = hashes.getIfDecoded(chunk) ?? (await hashes.load(chunk));
-      if (block.index[i]! * 2 >= ofChunk.length)
+      const chunkHashes = hashes.getIfDecoded(chunk) ?? (await hashes.load(chunk));
+      if (block.index[i]! * 2 >= chunkHashes.length)
         throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
       const { batch, index } = log.append();
-      const u = index * ROW_U32;
+      const u32Offset = index * ROW_U32;
       batch.f64[index * ROW_F64 + MAIN] = lastMain = block.main[i]!;
-      batch.u32[u + SUB] = block.sub[i]!;
-      batch.u32[u + LENGTH] = block.length[i]!;
-      batch.u32[u + CRC] = block.crc[i]!;
-      batch.u32[u + FLAGS] = block.tombstone[i]!;
-      batch.u32[u + KEY_LOW] = ofChunk[block.index[i]! * 2]!;
-      batch.u32[u + KEY_HIGH] = ofChunk[block.index[i]! * 2 + 1]!;
+      batch.u32[u32Offset + SUB] = block.sub[i]!;
+      batch.u32[u32Offset + LENGTH] = block.length[i]!;
+      batch.u32[u32Offset + CRC] = block.crc[i]!;
+      batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
+      batch.u32[u32Offset + KEY_LOW] = chunkHashes[block.index[i]! * 2]!;
+      batch.u32[u32Offset + KEY_HIGH] = chunkHashes[block.index[i]! * 2 + 1]!;
       hashes.markRowConsumed(chunk);
     }
   }
@@ -114,18 +118,18 @@ async function gatherRows(
 }
 
 function addBumpedRow(log: RowLog, revision: number, seed: Uint8Array): void {
-  const { key } = bumpedRow(revision);
+  const { key } = buildBumpedRow(revision);
   const hasher = createKeyHasher(seed);
   hasher.hash(key, 0, 0);
   const { batch, index } = log.append();
-  const u = index * ROW_U32;
+  const u32Offset = index * ROW_U32;
   batch.f64[index * ROW_F64 + MAIN] = revision;
-  batch.u32[u + SUB] = 0;
-  batch.u32[u + LENGTH] = key.length;
-  batch.u32[u + CRC] = crc32c(key);
-  batch.u32[u + FLAGS] = 0;
-  batch.u32[u + KEY_LOW] = hasher.low;
-  batch.u32[u + KEY_HIGH] = hasher.high;
+  batch.u32[u32Offset + SUB] = 0;
+  batch.u32[u32Offset + LENGTH] = key.length;
+  batch.u32[u32Offset + CRC] = crc32c(key);
+  batch.u32[u32Offset + FLAGS] = 0;
+  batch.u32[u32Offset + KEY_LOW] = hasher.low;
+  batch.u32[u32Offset + KEY_HIGH] = hasher.high;
 }
 
 function opaqueSnapshotError(snapshot: string): SnapshotOperationError {

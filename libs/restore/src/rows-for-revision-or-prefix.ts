@@ -49,14 +49,19 @@ export async function prepareRowsAndLeases(
   // Only a state other than the snapshot's own can refer to leases that the snapshot lacks.
   if (original === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
-  const abortable = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
-  const ownLeases = (await readSmallBuckets(abortable)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  const abortableSnapshot = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
+  const ownLeases =
+    (await readSmallBuckets(abortableSnapshot)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
   const { visit, finish } = createRowSelector(snapshot, ownLeases);
   // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
   const sharesPass = verify !== undefined && keySubset === undefined;
   const verification = await (sharesPass ? verify(visit) : determineVerificationStatus(snapshot));
   if (!sharesPass)
-    await forEachKeyRow(abortable, createTableLoader(abortable.cluster, snapshot.map.tables), visit);
+    await forEachKeyRow(
+      abortableSnapshot,
+      createTableLoader(abortableSnapshot.cluster, snapshot.map.tables),
+      visit,
+    );
   const state = finish();
   const map = { ...snapshot.map };
   preparedStates.set(map, state);
@@ -104,31 +109,39 @@ function createRowSelector(
   ownLeases: readonly PlainBucketRow[],
 ): { readonly visit: KeyRowVisitor; readonly finish: () => DerivedState } {
   const { map, keySubset, original } = snapshot;
-  const upTo = findLaterCompactRevision(snapshot) ?? 0;
+  const compactedUpTo = findLaterCompactRevision(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
-  const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : original?.summary.rows.total);
+  const compactedKeys = new LiveKeys(undefined, compactedUpTo === 0 ? 0 : original?.summary.rows.total);
   let rowsBefore = 0;
-  const firsts = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
-  let nameless = 0;
+  const firstRowIndexes = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
+  let keylessRowCount = 0;
   const visit: KeyRowVisitor = (rows, row, chunk) => {
     const key = rows.userKey(row);
     leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
     // An empty row without a key comes from a revision bump, and does not count.
-    if (key === undefined && rows.valueSize(row) > 0) nameless++;
-    if (key === undefined || rows.main(row) > upTo) markLive(rowTrackers[chunk]!, row, 0);
-    else compacted.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), firsts[chunk]! + row);
+    if (key === undefined && rows.valueSize(row) > 0) keylessRowCount++;
+    if (key === undefined || rows.main(row) > compactedUpTo) markLive(rowTrackers[chunk]!, row, 0);
+    else
+      compactedKeys.add(
+        key,
+        rows.main(row),
+        rows.sub(row),
+        rows.isTombstone(row),
+        firstRowIndexes[chunk]! + row,
+      );
   };
   const finish = (): DerivedState => {
     let chunk = 0;
-    for (const place of compacted.aliveGroups().sort()) {
-      while (place >= (firsts[chunk + 1] ?? Infinity)) chunk++;
-      markLive(rowTrackers[chunk]!, place - firsts[chunk]!, 0);
+    for (const rowPosition of compactedKeys.aliveGroups().sort()) {
+      while (rowPosition >= (firstRowIndexes[chunk + 1] ?? Infinity)) chunk++;
+      markLive(rowTrackers[chunk]!, rowPosition - firstRowIndexes[chunk]!, 0);
     }
     return {
       // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
-      rowChunks: nameless === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
+      rowChunks:
+        keylessRowCount === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
       leases: leases.buildLeaseRows(keySubset !== undefined),
     };
   };

@@ -71,23 +71,23 @@ export async function streamOpenedSnapshot(
 ): Promise<SnapshotStream> {
   const threads = new WorkerThreads(2, 1);
   const onAbort = (): void => void close();
-  let closing: Promise<void> | undefined;
+  let closePromise: Promise<void> | undefined;
   const close = (): Promise<void> => {
     signal?.removeEventListener('abort', onAbort);
-    return (closing ??= threads.close());
+    return (closePromise ??= threads.close());
   };
   signal?.addEventListener('abort', onAbort, { once: true });
   try {
     signal?.throwIfAborted();
     const snapshot = await openRestorePoint();
     requireNoMismatch(await snapshot.verify?.(), snapshot.summary.revision);
-    const restored = await unlessAborted(planRestoredFile(snapshot, threads, options), signal);
+    const restoredFile = await unlessAborted(planRestoredFile(snapshot, threads, options), signal);
     return {
       cluster: snapshot.cluster,
       summary: snapshot.summary,
-      size: restored.size,
-      statusHash: restored.statusHash,
-      parts: copyParts(restored, signal, close),
+      size: restoredFile.size,
+      statusHash: restoredFile.statusHash,
+      parts: copyParts(restoredFile, signal, close),
       close,
     };
   } catch (error) {

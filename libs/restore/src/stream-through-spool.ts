@@ -47,41 +47,41 @@ export async function* streamThroughSpool(
   { folder = tmpdir(), releaseRequest, reserve, onSpooled }: SpoolOptions,
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
-  let produced = 0;
-  const next: Next = async () => {
+  let producedBytes = 0;
+  const readNextPart: Next = async () => {
     const step = await source.next();
     if (step.done === true) return undefined;
-    produced += step.value.length;
+    producedBytes += step.value.length;
     return step.value;
   };
-  let spooling: Promise<Spooled> | undefined;
+  let spoolPromise: Promise<Spooled> | undefined;
   let releaseSpace: (() => void) | undefined;
   const startSpooling = (): void => {
-    if (spooling !== undefined) return;
-    releaseSpace = reserve(size - produced);
+    if (spoolPromise !== undefined) return;
+    releaseSpace = reserve(size - producedBytes);
     if (releaseSpace === undefined) return;
-    spooling = spoolToFile(folder, next, onSpooled);
+    spoolPromise = spoolToFile(folder, readNextPart, onSpooled);
     // A failure is thrown later, when the receiver asks for the next part.
-    spooling.catch(() => undefined);
+    spoolPromise.catch(() => undefined);
   };
   releaseRequest.addEventListener('abort', startSpooling);
   try {
-    while (spooling === undefined) {
-      const part = await next();
+    while (spoolPromise === undefined) {
+      const part = await readNextPart();
       if (part === undefined) return;
       // Try again, because space may have become free. Do so before yielding, since a slow receiver blocks
       // there.
       if (releaseRequest.aborted) startSpooling();
       yield part;
     }
-    const { fd, bytes, after } = await spooling;
+    const { fd, bytes, after } = await spoolPromise;
     if (fd !== undefined) yield* readSpoolFile(fd, bytes);
     if (after === 'nothing') return;
     yield* after;
-    for (let part = await next(); part !== undefined; part = await next()) yield part;
+    for (let part = await readNextPart(); part !== undefined; part = await readNextPart()) yield part;
   } finally {
     releaseRequest.removeEventListener('abort', startSpooling);
-    const fd = await spooling?.then((spooled) => spooled.fd).catch(() => undefined);
+    const fd = await spoolPromise?.then((spooled) => spooled.fd).catch(() => undefined);
     if (fd !== undefined) await closeFile(fd);
     releaseSpace?.();
   }
@@ -123,11 +123,11 @@ async function tryWrite(fd: number, part: Uint8Array, position: number): Promise
 }
 
 async function* readSpoolFile(fd: number, bytes: number): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes;) {
-    const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
-    const { bytesRead } = await readFile(fd, piece, 0, piece.length, at);
+  for (let offset = 0; offset < bytes;) {
+    const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - offset));
+    const { bytesRead } = await readFile(fd, piece, 0, piece.length, offset);
     if (bytesRead === 0) throw new Error('a private file is shorter than what was written to it');
-    at += bytesRead;
+    offset += bytesRead;
     yield piece.subarray(0, bytesRead);
   }
 }

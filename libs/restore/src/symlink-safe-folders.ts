@@ -39,12 +39,12 @@ export async function chownContents(
 ): Promise<void> {
   await withOpenFolder(folder, async (place) => {
     for (const name of await readdir(place)) {
-      const each = path.join(place, name);
-      const stats = await lstat(each);
+      const childPath = path.join(place, name);
+      const stats = await lstat(childPath);
       // Change the content first, so that the new owner cannot add anything to the folder while it is being
       // traversed.
-      if (stats.isDirectory()) await chownContents(each, owner);
-      if (stats.uid !== owner.uid || stats.gid !== owner.gid) await lchown(each, owner.uid, owner.gid);
+      if (stats.isDirectory()) await chownContents(childPath, owner);
+      if (stats.uid !== owner.uid || stats.gid !== owner.gid) await lchown(childPath, owner.uid, owner.gid);
     }
   });
 }

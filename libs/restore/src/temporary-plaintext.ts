@@ -43,8 +43,8 @@ export async function removeLeftovers(
 ): Promise<void> {
   // A user may be able to traverse a folder without being able to list it.
   for (const name of (await readdir(folder).catch(() => [])).filter(isTemporary)) {
-    const leftover = path.join(folder, name);
-    const stats = await lstat(leftover).catch(() => undefined);
+    const leftoverPath = path.join(folder, name);
+    const stats = await lstat(leftoverPath).catch(() => undefined);
     if (stats === undefined) continue;
     const [, machine, pid, start] = SUFFIX.exec(name) ?? [];
     const isVisible = machine === identifyMachine();
@@ -53,14 +53,14 @@ export async function removeLeftovers(
       stats.uid === process.geteuid?.() && (isVisible || Date.now() - stats.mtimeMs > MAX_AGE_MS);
     const isRemoved =
       isAbandoned &&
-      (await removeTree(leftover).then(
+      (await removeTree(leftoverPath).then(
         () => true,
         () => false,
       ));
-    if (isRemoved) note?.(`removed ${leftover}, which a killed run had left behind`);
+    if (isRemoved) note?.(`removed ${leftoverPath}, which a killed run had left behind`);
     else
       warn?.(
-        `${leftover} holds unencrypted data of another run: remove it unless that run is still going on`,
+        `${leftoverPath} holds unencrypted data of another run: remove it unless that run is still going on`,
       );
   }
 }
@@ -90,7 +90,7 @@ export function removePlaintextFolders(observer: Observer): Promise<void> {
 }
 
 function identifyMachine(): string {
-  return hash('sha256', `${hostname()} ${attempt(() => readlinkSync('/proc/self/ns/pid'))}`).slice(0, 6);
+  return hash('sha256', `${hostname()} ${readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))}`).slice(0, 6);
 }
 
 /** Tells a process from a later one with the same id. Undefined if there is no such process. */
@@ -100,9 +100,9 @@ function identifyStart(pid: number): string | undefined {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return undefined;
   }
-  const bootId = attempt(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'));
+  const bootId = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'));
   // The start time is the 22nd field. The second field is the program's name, which can contain spaces (proc(5)).
-  const startTime = attempt(
+  const startTime = readOrEmpty(
     () =>
       readFileSync(`/proc/${pid}/stat`, 'utf8')
         .replace(/^.*\) /s, '')
@@ -112,7 +112,7 @@ function identifyStart(pid: number): string | undefined {
 }
 
 /** Only Linux has /proc. */
-function attempt(readValue: () => string): string {
+function readOrEmpty(readValue: () => string): string {
   try {
     return readValue();
   } catch {

@@ -26,7 +26,12 @@ export {
   requireOrdinaryFolder,
   requireWithinSizeLimit,
 } from './attachments/validate-attachments.ts';
-export { type AttachPreset, isPresetLocation, type PresetPaths, presetPaths } from './attachments/presets.ts';
+export {
+  type AttachPreset,
+  isPresetLocation,
+  type PresetPaths,
+  listPresetPaths,
+} from './attachments/presets.ts';
 export { isSafeName } from './attachments/safe-name.ts';
 export { SnapshotOperationError, type SnapshotOperationErrorCode, corruptSpoolError } from './errors.ts';
 export { type Observer, type Progress, throttleProgress, timeStage, type TimedStage } from './progress.ts';
@@ -45,7 +50,7 @@ export {
   isKubernetesSnapshot,
   KNOWN_PREFIXES,
   KubernetesRows,
-  kubernetesKeyPrefixes,
+  listKubernetesKeyPrefixes,
   inferApiServerPrefix,
   startsWith,
 } from './scan/classify-kubernetes-rows.ts';
@@ -67,8 +72,8 @@ export {
   decryptStaged,
   encryptStaged,
   STAGED_OVERHEAD,
-  stagingAad,
-  stagingKey,
+  buildStagingAad,
+  deriveStagingKey,
   type StagingPlace,
 } from './threads/staging-encryption.ts';
 export {

@@ -52,11 +52,11 @@ const PROGRESS_EVERY_MS = 100;
 export function throttleProgress({
   progress,
 }: Observer): (now: Progress & { stage: 'stream' | 'restore' }) => void {
-  let last = -Infinity;
+  let lastReportMs = -Infinity;
   return (now) => {
-    const at = performance.now();
-    if (at - last < PROGRESS_EVERY_MS && now.bytes !== now.expected) return;
-    last = at;
+    const nowMs = performance.now();
+    if (nowMs - lastReportMs < PROGRESS_EVERY_MS && now.bytes !== now.expected) return;
+    lastReportMs = nowMs;
     progress?.(now);
   };
 }

@@ -1,17 +1,22 @@
 import { hash, randomBytes } from 'node:crypto';
-import { compress, createMasterBundle, ownerRing } from '@etcd-kloset/kloset';
+import { compress, createMasterBundle, createOwnerRing } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow, type Row } from './testing/etcd-file.ts';
 import { ScratchFolder } from './testing/scanned-file.ts';
-import { decryptStaged, encryptStaged, stagingAad, stagingKey } from './threads/staging-encryption.ts';
+import {
+  decryptStaged,
+  encryptStaged,
+  buildStagingAad,
+  deriveStagingKey,
+} from './threads/staging-encryption.ts';
 import { WorkerThreads } from './threads/worker-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenedChunk } from './threads/thread-messages.ts';
 
-const ring = ownerRing(createMasterBundle());
+const ring = createOwnerRing(createMasterBundle());
 const cluster = ring.clusterIdOf('prod');
 const target = { publicKey: ring.dataPublicKey(1), store: ring.store, cluster, epoch: 1 };
-const key = stagingKey(ring, cluster);
-const aad = stagingAad({ backup: 'b', attempt: 'a', sequence: 0, kind: 'chunk' });
+const key = deriveStagingKey(ring, cluster);
+const aad = buildStagingAad({ backup: 'b', attempt: 'a', sequence: 0, kind: 'chunk' });
 
 let scratch: ScratchFolder;
 let reader: WorkerThreads;
@@ -135,9 +140,9 @@ describe('a chunk that one worker packs and another one encrypts', () => {
     const packed = await reader.packChunk({ chunk: jobs[1]![1](), key, aad });
     const damaged = Uint8Array.from(packed);
     damaged[20]! ^= 1;
-    const elsewhere = stagingAad({ backup: 'b', attempt: 'a', sequence: 1, kind: 'chunk' });
+    const elsewhere = buildStagingAad({ backup: 'b', attempt: 'a', sequence: 1, kind: 'chunk' });
     const failures = [
-      encryptPacked(packed, { key: stagingKey(ring, ring.clusterIdOf('test')) }),
+      encryptPacked(packed, { key: deriveStagingKey(ring, ring.clusterIdOf('test')) }),
       encryptPacked(packed, { aad: elsewhere }),
       encryptPacked(damaged),
       encryptPacked(new Uint8Array(0)),

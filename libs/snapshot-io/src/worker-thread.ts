@@ -230,27 +230,28 @@ export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer>
   head.writeUInt32LE(index.length, 2);
   head.writeUInt32LE(index.length + values.length, 6);
   const frame = compress(values, chunk.level);
-  const packed = encryptStaged(key, aad, [head, ...prependPlainBytesToFrame(index, frame)]);
+  const packedBytes = encryptStaged(key, aad, [head, ...prependPlainBytesToFrame(index, frame)]);
   releaseBuffer(frame);
-  return packed;
+  return packedBytes;
 }
 
 /**
  * Creates a store chunk from the output of {@link packChunk}. @throws SnapshotOperationError `staging.does-not-open`
  */
 function finishPackedChunk({ bytes, key, aad, target, level }: EncryptPackedJob): EncryptedObject {
-  const packed = decryptStaged(key, aad, bytes, allocate) as Buffer;
-  const kind = packed.length < HEAD_BYTES || packed[0] !== VERSION ? undefined : KINDS[packed[1]! - 1];
+  const packedBytes = decryptStaged(key, aad, bytes, allocate) as Buffer;
+  const kind =
+    packedBytes.length < HEAD_BYTES || packedBytes[0] !== VERSION ? undefined : KINDS[packedBytes[1]! - 1];
   if (kind === undefined) throw unknownFormatError();
-  const [indexEnd, size] = [packed.readUInt32LE(2), packed.readUInt32LE(6)];
+  const [indexEnd, size] = [packedBytes.readUInt32LE(2), packedBytes.readUInt32LE(6)];
   if (indexEnd > size) throw unknownFormatError();
-  const [frame, length] = [packed.subarray(HEAD_BYTES), size - indexEnd];
-  const split = splitPlainBytesFromFrame(frame, [indexEnd, length]);
-  if (split !== undefined)
+  const [frame, length] = [packedBytes.subarray(HEAD_BYTES), size - indexEnd];
+  const splitFrame = splitPlainBytesFromFrame(frame, [indexEnd, length]);
+  if (splitFrame !== undefined)
     return encryptPayload(
       target,
       kind,
-      { index: split.plain, values: { frame: split.frame, length } },
+      { index: splitFrame.plain, values: { frame: splitFrame.frame, length } },
       level,
     );
   const plaintext = decompressFrame(frame, size);

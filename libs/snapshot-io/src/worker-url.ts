@@ -4,7 +4,7 @@
  *
  * @param name the path relative to this folder, without extension, such as `worker-thread`
  */
-export function workerUrl(name: string): URL {
+export function getWorkerUrl(name: string): URL {
   if (import.meta.url.endsWith('.ts')) return new URL(`./${name}.ts`, import.meta.url);
   return new URL(`./${name.slice(name.lastIndexOf('/') + 1)}.js`, import.meta.url);
 }

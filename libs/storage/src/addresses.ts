@@ -22,14 +22,14 @@ export function hasDotSegment(text: string): boolean {
 export function redactUrl(url: string): string {
   // Remove the password first, because it may contain a `?`. Assuming that it ends at the last `@` can only
   // hide too much.
-  const withoutPassword = url.replace(
+  const urlWithoutPassword = url.replace(
     /^([a-z][a-z0-9+.-]*:\/*)(.*)@/is,
     (_match, scheme: string, user: string) => {
       const name = user.split(':', 1)[0] ?? '';
       return user.includes(':') ? `${scheme}${name}:***@` : `${scheme}${name}@`;
     },
   );
-  return withoutPassword.replace(/[?#].*$/s, '');
+  return urlWithoutPassword.replace(/[?#].*$/s, '');
 }
 
 /** Returns a warning if the environment redirects the store to a server that its address does not name. */
@@ -44,7 +44,7 @@ export function describeEndpointOverride({
 /** Creates the error for an invalid address. The default advice shows an example address. */
 type AddressErrorFactory = (reason: string, advice?: string) => StorageError;
 
-export function addressErrorFactory(example: string): AddressErrorFactory {
+export function createAddressErrorFactory(example: string): AddressErrorFactory {
   return (reason, advice = `An address looks like ${example}.`) =>
     new StorageError('storage.bad-url', `The store address is not valid: ${reason}.`, { advice });
 }
@@ -72,15 +72,15 @@ export function readParameters<Name extends string>(
       );
     }
     if (value === '') throw bad(`its ${knownName} is empty`);
-    const before = valuesByName.get(knownName) ?? [];
-    if (before.length > 0 && knownName !== repeated) throw bad(`it has ${knownName} twice`);
-    valuesByName.set(knownName, [...before, value]);
+    const previousValues = valuesByName.get(knownName) ?? [];
+    if (previousValues.length > 0 && knownName !== repeated) throw bad(`it has ${knownName} twice`);
+    valuesByName.set(knownName, [...previousValues, value]);
   }
   return valuesByName;
 }
 
 /** Builds the canonical form of an address. Undefined parameters are omitted. */
-export function canonicalAddress(
+export function buildCanonicalAddress(
   place: string,
   parameters: Readonly<Record<string, string | undefined>>,
 ): string {
@@ -108,9 +108,9 @@ const PORTABLE_PARAMETERS = 'region endpoint path-style account sse kms-key chun
  * local file names.
  */
 export function toPortableAddress(url: string): string {
-  const [place = '', query = ''] = url.split('?', 2);
+  const [baseAddress = '', query = ''] = url.split('?', 2);
   const portableParameters = query
     .split('&')
     .filter((each) => PORTABLE_PARAMETERS.includes(each.split('=', 1)[0]!));
-  return portableParameters.length === 0 ? place : `${place}?${portableParameters.join('&')}`;
+  return portableParameters.length === 0 ? baseAddress : `${baseAddress}?${portableParameters.join('&')}`;
 }

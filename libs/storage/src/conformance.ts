@@ -50,12 +50,12 @@ export function defineConformanceSuite(
         for (const check of checks) {
           if (inOneProcess && check.startsProcesses === true) continue;
           if (without?.test(check.title) === true) continue;
-          const missing = check.needs?.find((capability) => !capabilities[capability]);
-          if (missing === undefined) {
+          const missingCapability = check.needs?.find((capability) => !capabilities[capability]);
+          if (missingCapability === undefined) {
             it(check.title, () => runCheck(check, factory, capabilities), timeoutMs);
           } else {
             // eslint-disable-next-line no-restricted-syntax -- The check does not apply to this backend.
-            it.skip(`${check.title} (not claimed: ${missing})`, () => undefined);
+            it.skip(`${check.title} (not claimed: ${missingCapability})`, () => undefined);
           }
         }
       });

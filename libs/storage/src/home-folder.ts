@@ -5,11 +5,11 @@ import path from 'node:path';
  * Returns the user's home folder, or undefined if there is none, as in many containers. An empty or relative
  * `HOME` is ignored, because it would resolve against the working directory.
  */
-export function homeFolder(
+export function getHomeFolder(
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): string | undefined {
-  const home = environment['HOME'] ?? '';
-  if (path.isAbsolute(home)) return home;
+  const homePath = environment['HOME'] ?? '';
+  if (path.isAbsolute(homePath)) return homePath;
   try {
     const { homedir } = userInfo();
     return path.isAbsolute(homedir) ? homedir : undefined;

@@ -28,7 +28,7 @@ export {
 export { StorageError, type StorageErrorCode, isStorageError } from './storage-error.ts';
 export { openStorage, openStorageWithRetry, withExplicitEndpoint } from './open-storage.ts';
 export { recogniseOtherToolAddress } from './other-tool-addresses.ts';
-export { homeFolder } from './home-folder.ts';
+export { getHomeFolder } from './home-folder.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
 export {
   type RetriedFailure,
@@ -37,6 +37,6 @@ export {
   withRetry,
   withSignal,
 } from './storage-wrappers.ts';
-export { isFrozenClass, minimumStorageDays } from './storage-class.ts';
+export { isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
 export { chownFile, chownRootFiles, makeFolderForOwner, type Owner } from './local/file-ownership.ts';
 export { type CountingStorage, countingStorage } from './counting-storage.ts';

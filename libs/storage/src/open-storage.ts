@@ -23,11 +23,14 @@ export async function openStorage(url: string, options: OpenOptions = {}): Promi
   const scheme = parseScheme(url);
   const kind = detectStorageKind(url);
   const backend: StorageBackend | undefined = kind && STORAGE_BACKENDS[kind];
-  const foreign = recogniseOtherToolAddress(url);
-  if (foreign !== undefined) {
+  const otherToolAddress = recogniseOtherToolAddress(url);
+  if (otherToolAddress !== undefined) {
     const code = backend === undefined ? 'storage.unknown-scheme' : 'storage.bad-url';
-    const advice = foreign.equivalent === undefined ? foreign.advice : `Use ${foreign.equivalent} instead.`;
-    throw new StorageError(code, `The address of the store ${foreign.problem}.`, {
+    const advice =
+      otherToolAddress.equivalent === undefined
+        ? otherToolAddress.advice
+        : `Use ${otherToolAddress.equivalent} instead.`;
+    throw new StorageError(code, `The address of the store ${otherToolAddress.problem}.`, {
       advice: `${advice} If you mean a local folder of that name, write ./ in front.`,
     });
   }

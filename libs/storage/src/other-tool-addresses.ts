@@ -15,8 +15,8 @@ const S3_ADVICE = 'An S3 address looks like s3://bucket/prefix?endpoint=https://
 
 /** Recognises the notations of scp, borg and restic. Returns undefined for any other address. */
 export function recogniseOtherToolAddress(address: string): ForeignAddress | undefined {
-  const [, scheme = '', rest = ''] = /^([a-z][a-z0-9+.-]+):(.*)$/is.exec(address) ?? [];
-  const isUrl = rest.startsWith('//');
+  const [, scheme = '', remainingText = ''] = /^([a-z][a-z0-9+.-]+):(.*)$/is.exec(address) ?? [];
+  const isUrl = remainingText.startsWith('//');
   const restic = "is written in restic's notation";
   switch (scheme.toLowerCase()) {
     case '':
@@ -25,11 +25,19 @@ export function recogniseOtherToolAddress(address: string): ForeignAddress | und
     case 'azblob':
       return undefined;
     case 's3':
-      return isUrl ? undefined : { problem: restic, equivalent: convertResticS3(rest), advice: S3_ADVICE };
+      return isUrl
+        ? undefined
+        : { problem: restic, equivalent: convertResticS3(remainingText), advice: S3_ADVICE };
     case 'sftp':
-      return isUrl ? undefined : { problem: restic, equivalent: convertScp(rest), advice: SFTP_ADVICE };
+      return isUrl
+        ? undefined
+        : { problem: restic, equivalent: convertScp(remainingText), advice: SFTP_ADVICE };
     case 'ssh':
-      return { problem: 'begins with ssh:, not sftp:', equivalent: convertBorg(rest), advice: SFTP_ADVICE };
+      return {
+        problem: 'begins with ssh:, not sftp:',
+        equivalent: convertBorg(remainingText),
+        advice: SFTP_ADVICE,
+      };
     case 'local':
       return { problem: restic, advice: 'Give the folder without local: in front.' };
     case 'azure':
@@ -67,9 +75,13 @@ function recogniseNonFolder(address: string): ForeignAddress | undefined {
 }
 
 function describeScp(address: string): ForeignAddress | undefined {
-  const equivalent = convertScp(address);
-  if (equivalent === undefined) return undefined;
-  return { problem: "names another machine in scp's notation", equivalent, advice: SFTP_ADVICE };
+  const equivalentAddress = convertScp(address);
+  if (equivalentAddress === undefined) return undefined;
+  return {
+    problem: "names another machine in scp's notation",
+    equivalent: equivalentAddress,
+    advice: SFTP_ADVICE,
+  };
 }
 
 function convertScp(address: string): string | undefined {
@@ -89,9 +101,9 @@ function convertBorg(rest: string): string | undefined {
 /** restic writes `s3:[http[s]://]host[:port]/bucket[/prefix]`, and uses TLS unless told otherwise. */
 function convertResticS3(rest: string): string | undefined {
   const form = new RegExp(String.raw`^(https?://)?(${HOST}(?::\d+)?)/([^@?#]+)$`, 'i');
-  const [, protocol = 'https://', host, place] = form.exec(rest) ?? [];
+  const [, protocol = 'https://', host, bucketPath] = form.exec(rest) ?? [];
   if (host === undefined) return undefined;
   const aws = /^s3(?:[.-]([a-z0-9-]+))?\.amazonaws\.com$/.exec(host);
   const query = aws === null ? `endpoint=${protocol}${host}` : `region=${aws[1] ?? 'us-east-1'}`;
-  return `s3://${place!}?${query}`;
+  return `s3://${bucketPath!}?${query}`;
 }

@@ -1,4 +1,4 @@
-import { isFrozenClass, minimumStorageDays } from './storage-class.ts';
+import { isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
 
 describe('a storage class', () => {
   it.each([
@@ -10,6 +10,6 @@ describe('a storage class', () => {
     ['COLDLINE', false, 90],
     ['SOME_CLASS', false, 0],
   ])('is classified by retrieval need and minimum storage duration: %s', (storageClass, isFrozen, days) => {
-    expect([isFrozenClass(storageClass), minimumStorageDays(storageClass)]).toEqual([isFrozen, days]);
+    expect([isFrozenClass(storageClass), getMinimumStorageDays(storageClass)]).toEqual([isFrozen, days]);
   });
 });

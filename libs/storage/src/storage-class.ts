@@ -22,7 +22,7 @@ const MINIMUM_DAYS: Readonly<Record<string, number>> = {
  * @see https://learn.microsoft.com/azure/storage/blobs/access-tiers-overview
  * @see https://cloud.google.com/storage/docs/storage-classes
  */
-export function minimumStorageDays(storageClass: string | undefined): number {
+export function getMinimumStorageDays(storageClass: string | undefined): number {
   return storageClass !== undefined && Object.hasOwn(MINIMUM_DAYS, storageClass)
     ? MINIMUM_DAYS[storageClass]!
     : 0;

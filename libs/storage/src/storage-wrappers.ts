@@ -121,15 +121,15 @@ function wrapVersions({ removed }: ObjectVersions, around: Interceptor): ObjectV
  * resumes after the last object it yielded.
  */
 export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
-  const retrying = createRetryRunner(policy);
+  const runWithRetry = createRetryRunner(policy);
 
   return wrapStorage(
     () => storage,
-    (operation, options, send) => retrying(operation, options, (request) => send(storage, request)),
+    (operation, options, send) => runWithRetry(operation, options, (request) => send(storage, request)),
     {
       async put(name, parts, options = {}) {
         let triesMade = 1;
-        const outcome = await retrying('put', options, (request, attempts) => {
+        const outcome = await runWithRetry('put', options, (request, attempts) => {
           triesMade = attempts;
           return storage.put(name, parts, request);
         });
@@ -150,9 +150,9 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
   ): Promise<boolean> {
     const ownParts = parts instanceof Uint8Array ? [parts] : parts;
     const size = ownParts.reduce((sum, part) => sum + part.byteLength, 0);
-    const info = await retrying('stat', options, (request) => storage.stat(name, request));
+    const info = await runWithRetry('stat', options, (request) => storage.stat(name, request));
     if (info?.size !== size) return false;
-    const storedBytes = await retrying('get', options, (request) =>
+    const storedBytes = await runWithRetry('get', options, (request) =>
       storage.get(name, undefined, { ...request, maxBytes: size }),
     ).catch((error: unknown) => {
       // An object in cold storage cannot be compared. "exists" is still a correct answer.
@@ -170,12 +170,12 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
 
   async function* listWithRetry(prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo> {
     let objects: AsyncIterator<ObjectInfo> | undefined;
-    let last: string | undefined;
+    let lastName: string | undefined;
     // Each object has its own retry loop, so progress resets the back-off and the retry timeout.
-    const next = (): Promise<IteratorResult<ObjectInfo>> =>
-      retrying('list', options, async (request) => {
+    const readNextObject = (): Promise<IteratorResult<ObjectInfo>> =>
+      runWithRetry('list', options, async (request) => {
         objects ??= storage
-          .list(prefix, { ...options, ...request, after: last ?? options.after })
+          .list(prefix, { ...options, ...request, after: lastName ?? options.after })
           [Symbol.asyncIterator]();
         try {
           return await objects.next();
@@ -185,8 +185,8 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
         }
       });
     try {
-      for (let step = await next(); step.done !== true; step = await next()) {
-        last = step.value.name;
+      for (let step = await readNextObject(); step.done !== true; step = await readNextObject()) {
+        lastName = step.value.name;
         yield step.value;
       }
     } finally {
@@ -317,9 +317,9 @@ export function withSignal(storage: Storage, signal: AbortSignal): Storage {
 /** Wraps a storage so that `close` waits for running operations and rejects new ones. */
 export function withCloseGuard(storage: Storage): Storage {
   const underWay = new Set<Promise<unknown>>();
-  let closed = false;
+  let isClosed = false;
   const requireOpen = (): void => {
-    if (closed)
+    if (isClosed)
       throw new StorageError('storage.closed', `${storage.url} is closed and accepts no further requests.`);
   };
   return wrapStorage(
@@ -340,7 +340,7 @@ export function withCloseGuard(storage: Storage): Storage {
         yield* storage.list(prefix, options);
       },
       async close() {
-        closed = true;
+        isClosed = true;
         await Promise.allSettled(underWay);
         await storage.close();
       },

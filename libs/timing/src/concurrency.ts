@@ -13,20 +13,20 @@ export async function* mapInOrder<Item, Result>(
   const runningTasks: { item: Item; result: Promise<Result> }[] = [];
   const startMore = (): void => {
     while (runningTasks.length < atOnce) {
-      const next = source.next();
-      if (next.done === true) return;
-      const result = work(next.value);
+      const nextItem = source.next();
+      if (nextItem.done === true) return;
+      const result = work(nextItem.value);
       // Prevents an unhandled rejection. The result is awaited later, in order.
       result.catch(() => undefined);
-      runningTasks.push({ item: next.value, result });
+      runningTasks.push({ item: nextItem.value, result });
     }
   };
   try {
     startMore();
-    for (let first = runningTasks.shift(); first !== undefined; first = runningTasks.shift()) {
-      const result = await first.result;
+    for (let oldestTask = runningTasks.shift(); oldestTask !== undefined; oldestTask = runningTasks.shift()) {
+      const result = await oldestTask.result;
       startMore();
-      yield { item: first.item, result };
+      yield { item: oldestTask.item, result };
     }
   } finally {
     await Promise.allSettled(runningTasks.map(({ result }) => result));

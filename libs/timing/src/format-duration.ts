@@ -2,10 +2,10 @@
 export function formatDuration(ms: number): string {
   if (ms < 59_950) return `${(ms / 1000).toFixed(1)} s`;
   const seconds = Math.round(ms / 1000);
-  const pad = (number: number): string => String(number).padStart(2, '0');
-  if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${pad(seconds % 60)}s`;
+  const padToTwoDigits = (number: number): string => String(number).padStart(2, '0');
+  if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${padToTwoDigits(seconds % 60)}s`;
   const minutes = Math.floor(seconds / 60);
-  if (minutes < 1440) return `${Math.floor(minutes / 60)}h ${pad(minutes % 60)}m`;
+  if (minutes < 1440) return `${Math.floor(minutes / 60)}h ${padToTwoDigits(minutes % 60)}m`;
   const hours = Math.floor(minutes / 60);
-  return `${Math.floor(hours / 24)}d ${pad(hours % 24)}h`;
+  return `${Math.floor(hours / 24)}d ${padToTwoDigits(hours % 24)}h`;
 }

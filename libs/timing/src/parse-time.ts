@@ -11,12 +11,12 @@ export function parseDuration(text: string): number {
   if (parts.length === 0 || parts.map(([matchedText]) => matchedText).join('') !== text) {
     throw new Error('is not a duration such as 90s, 30m, 2h or 1d');
   }
-  const ms = parts.reduce(
+  const durationMs = parts.reduce(
     (sum, [, digits, unit]) => sum + Number(digits) * UNIT_MS[unit as keyof typeof UNIT_MS],
     0,
   );
-  if (!Number.isSafeInteger(Math.round(ms))) throw new Error('is too long');
-  return Math.round(ms);
+  if (!Number.isSafeInteger(Math.round(durationMs))) throw new Error('is too long');
+  return Math.round(durationMs);
 }
 
 /** RFC 3339, and the forms that Go, PostgreSQL, `date` and `kubectl` print. */
@@ -42,13 +42,13 @@ export function parsePastTime(input: string): Date {
   // `date` and systemd write a Unix timestamp with a leading @.
   const text = input.trim().replace(/^@(?=\d+$)/, '');
   const [, words] = /^(.+) ago$/i.exec(text) ?? [];
-  const ago = words
+  const durationText = words
     ?.replace(/^an? /i, '1 ')
     .replace(UNIT_WORDS, (word) => word.trim()[0]!.toLowerCase())
     .replace(/\s+/g, '');
   const time =
-    ago !== undefined
-      ? new Date(Date.now() - parseDuration(ago))
+    durationText !== undefined
+      ? new Date(Date.now() - parseDuration(durationText))
       : SECONDS.test(text)
         ? new Date(Number(text) * 1000)
         : MILLISECONDS.test(text)

@@ -50,10 +50,10 @@ export async function pollUntil(
 
 /** The console imports this library, so it cannot use Node's `timers/promises`. */
 async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  const elapsed = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => elapsed.resolve(undefined), ms);
+  const pauseEnd = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => pauseEnd.resolve(undefined), ms);
   try {
-    await unlessAborted(elapsed.promise, signal);
+    await unlessAborted(pauseEnd.promise, signal);
   } finally {
     clearTimeout(timer);
   }

@@ -47,7 +47,7 @@ export class Semaphore {
   /** Acquires without waiting. Returns undefined if the weight does not fit, or if others are waiting. */
   tryAcquire(weight = 1): Release | undefined {
     return this.#waiters.size === 0 && this.#usedAmount + weight <= this.#capacity
-      ? this.#take(weight)
+      ? this.#acquireWeight(weight)
       : undefined;
   }
 
@@ -81,7 +81,7 @@ export class Semaphore {
     }
   }
 
-  #take(weight: number): Release {
+  #acquireWeight(weight: number): Release {
     this.#usedAmount += weight;
     let isHeld = true;
     return () => {
@@ -96,7 +96,7 @@ export class Semaphore {
     for (const waiter of this.#waiters) {
       if (this.#usedAmount > 0 && this.#usedAmount + waiter.weight > this.#capacity) return;
       this.#waiters.delete(waiter);
-      waiter.admit(this.#take(waiter.weight));
+      waiter.admit(this.#acquireWeight(waiter.weight));
     }
   }
 }

@@ -8,13 +8,13 @@ export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | u
   if (signal === undefined) return work;
   work.catch(() => undefined);
   signal.throwIfAborted();
-  const aborted = Promise.withResolvers<never>();
+  const abortRejection = Promise.withResolvers<never>();
   const onAbort = (): void => {
-    aborted.reject(signal.reason);
+    abortRejection.reject(signal.reason);
   };
   signal.addEventListener('abort', onAbort, { once: true });
   try {
-    return await Promise.race([work, aborted.promise]);
+    return await Promise.race([work, abortRejection.promise]);
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
@@ -41,8 +41,8 @@ export async function withTimeoutOr<T, Other>(
   const timeout = Promise.withResolvers<typeof TIMED_OUT>();
   const timer = setTimeout(() => timeout.resolve(TIMED_OUT), ms);
   try {
-    const first = await Promise.race([work, timeout.promise]);
-    return first === TIMED_OUT ? fallback() : first;
+    const raceResult = await Promise.race([work, timeout.promise]);
+    return raceResult === TIMED_OUT ? fallback() : raceResult;
   } finally {
     clearTimeout(timer);
   }

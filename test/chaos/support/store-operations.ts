@@ -6,7 +6,7 @@ import {
   forgetSnapshot,
   listClusterObjects,
   openOwnerKeys,
-  ownerRing,
+  createOwnerRing,
   pinSnapshot,
   planForget,
   planRepair,
@@ -246,7 +246,7 @@ export function rotateKeysOperation(two: TwoStores): Operation {
     run: async ([store]) => {
       const secrets = { identities: [], passphrases: ['open sesame'] };
       const bundle = await openOwnerKeys(store, secrets);
-      two.ring = ownerRing(await rotateKeys(store, bundle));
+      two.ring = createOwnerRing(await rotateKeys(store, bundle));
     },
   };
 }

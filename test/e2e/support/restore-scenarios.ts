@@ -10,7 +10,7 @@ import {
   newTimestampedId,
   openOwnerKeys,
   openStore,
-  ownerRing,
+  createOwnerRing,
   putSegment,
   readOwnerSecrets,
   readSnapshot,
@@ -187,7 +187,7 @@ export async function arrangeScenarios(
       { identityFiles: [identityFile], passphraseFiles: [] },
       () => undefined,
     );
-    const ring = ownerRing(await openOwnerKeys(store, secrets));
+    const ring = createOwnerRing(await openOwnerKeys(store, secrets));
     const endpoints = [endpoint];
     const arranged = new Map<string, ArrangedScenario>();
     for (const [title, arrange] of Object.entries<Arrange>(SCENARIOS)) {

@@ -112,8 +112,9 @@ export function requireSameOrigin({ method, headers }: Request, publicUrl: strin
   // Clients other than browsers send neither header.
   if (site === 'same-origin' || (site === undefined && origin === undefined)) return;
   if (site === undefined && origin !== undefined) {
-    const from = URL.parse(origin);
-    if (from !== null && (from.host === host || from.origin === parseOrigin(publicUrl))) return;
+    const originUrl = URL.parse(origin);
+    if (originUrl !== null && (originUrl.host === host || originUrl.origin === parseOrigin(publicUrl)))
+      return;
   }
   throw new ApiError('auth.other-site', 'Cross-site request rejected (CSRF protection).', {
     advice: 'Open the console or /queues directly.',

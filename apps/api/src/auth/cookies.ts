@@ -13,7 +13,7 @@ export function readCookie({ headers }: Pick<Request, 'headers'>, name: string):
  *
  * @param origin for requests without an Origin header
  */
-export function cookieOptions(
+export function buildCookieOptions(
   request: Pick<Request, 'headers' | 'secure'>,
   publicUrl: string | undefined,
   origin = request.headers.origin,

@@ -37,11 +37,11 @@ export function listMatchingGroups(claims: Claims, { groups, groupsClaim }: Prov
   }
   const claim = readClaim(claims, groupsClaim);
   const claimedGroups = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim.map(String) : [];
-  const [first, ...otherGroups] = groups
+  const [firstGroup, ...otherGroups] = groups
     .map(({ group }) => group)
     .filter((group) => claimedGroups.includes(group));
   // The groups are kept in the session cookie, which has a size limit.
-  if (first !== undefined) return [first, ...otherGroups.slice(0, MAX_OTHER_GROUPS)];
+  if (firstGroup !== undefined) return [firstGroup, ...otherGroups.slice(0, MAX_OTHER_GROUPS)];
   if (claimedGroups.length > 0) {
     throw new ApiError(
       'auth.no-group',

@@ -54,8 +54,8 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
   const { openid: provider, publicUrl } = config.api;
   if (provider === undefined || publicUrl === undefined) return undefined;
   const { issuer, scopes } = provider;
-  const home = `${publicUrl.replace(/\/$/, '')}/`;
-  const callback = `${home}v1/session/openid/callback`;
+  const homeUrl = `${publicUrl.replace(/\/$/, '')}/`;
+  const callback = `${homeUrl}v1/session/openid/callback`;
   const tokens = createTokenCipher(definitionKeys.signing, 'sign-in');
   // Fail at startup if the client secret is unreadable.
   readClientSecret(provider);
@@ -79,7 +79,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
     async finish(signInToken, search) {
       const signInState = await tokens.open(signInToken);
       if (signInState === undefined) throw signInExpiredError(publicUrl);
-      const { state, nonce, verifier, back } = signInState as Record<string, string>;
+      const { state, nonce, verifier, back: returnFragment } = signInState as Record<string, string>;
       const { authorizationCodeGrant, buildEndSessionUrl } = await importOpenIdClient();
       try {
         const [client, answer] = await callTokenEndpoint(provider, (each) =>
@@ -96,10 +96,12 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
         log.info('A user signed in.', { ...person, subject: claims.sub });
         const signOutUrl =
           provider.signOutAtProvider && client.serverMetadata().end_session_endpoint !== undefined
-            ? buildEndSessionUrl(client, { id_token_hint: answer.id_token!, post_logout_redirect_uri: home })
-                .href
+            ? buildEndSessionUrl(client, {
+                id_token_hint: answer.id_token!,
+                post_logout_redirect_uri: homeUrl,
+              }).href
             : undefined;
-        return { person, back: back!, signOutUrl };
+        return { person, back: returnFragment!, signOutUrl };
       } catch (error) {
         throw error instanceof ApiError ? error : toSignInError(error, provider);
       }

@@ -50,7 +50,7 @@ export class RateLimitService {
 function createLimiter(kind: string, points: number, redis: RedisHandle, redisMonitor: RedisMonitor) {
   const limiterOptions = { points, duration: MINUTE_S };
   const memory = new RateLimiterMemory(limiterOptions);
-  const shared = new RateLimiterRedis({
+  const sharedLimiter = new RateLimiterRedis({
     ...limiterOptions,
     storeClient: redis.client,
     keyPrefix: `${redis.prefix}:rate-limit:${kind}`,
@@ -60,7 +60,7 @@ function createLimiter(kind: string, points: number, redis: RedisHandle, redisMo
   });
   return async (who: string): Promise<RateLimiterRes> => {
     try {
-      return await (redisMonitor.isAvailable() ? shared : memory).consume(who);
+      return await (redisMonitor.isAvailable() ? sharedLimiter : memory).consume(who);
     } catch (error) {
       if (error instanceof RateLimiterRes) throw rateLimitError(points, Math.ceil(error.msBeforeNext / 1000));
       throw error;

@@ -4,10 +4,17 @@ import { type CookieOptions, type Request, type Response } from 'express';
 import { ApiError } from '../api-error.ts';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/session.ts';
-import { type Answer, getRequestContext, Input, noContent, ok, Operation } from '../http/operation.ts';
+import {
+  type Answer,
+  getRequestContext,
+  Input,
+  noContentResponse,
+  okResponse,
+  Operation,
+} from '../http/operation.ts';
 import { type Caller, parseOrigin, requireSameOrigin, AuthService } from './auth.service.ts';
 import { toCallerView } from './caller-view.ts';
-import { readCookie, cookieOptions } from './cookies.ts';
+import { readCookie, buildCookieOptions } from './cookies.ts';
 import { type OpenId, SIGN_IN_MS } from './openid.ts';
 import { RateLimitService } from './rate-limit.service.ts';
 import { SessionsService } from './sessions.service.ts';
@@ -30,9 +37,11 @@ export class SessionController {
   ): Promise<Answer<routes.SessionView | routes.SignInView>> {
     const { openid } = this.auth;
     const caller = await this.auth.identifyCaller(request);
-    if (caller !== undefined) return ok(await this.#buildSessionView(caller, request, response));
+    if (caller !== undefined) return okResponse(await this.#buildSessionView(caller, request, response));
     await this.rateLimits.chargeAddress(request);
-    return ok({ signIn: { key: true, ...(openid === undefined ? {} : { openid: { name: openid.name } }) } });
+    return okResponse({
+      signIn: { key: true, ...(openid === undefined ? {} : { openid: { name: openid.name } }) },
+    });
   }
 
   @Operation(routes.beginSession)
@@ -41,8 +50,13 @@ export class SessionController {
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.SessionView>> {
-    const session = await this.auth.signInWithKey(body.key, request, response, this.#cookieOptions(request));
-    return ok(await this.#buildSessionView(session, request, response));
+    const session = await this.auth.signInWithKey(
+      body.key,
+      request,
+      response,
+      this.#buildCookieOptions(request),
+    );
+    return okResponse(await this.#buildSessionView(session, request, response));
   }
 
   @Operation(routes.endSession)
@@ -52,8 +66,8 @@ export class SessionController {
   ): Promise<Answer<undefined>> {
     requireSameOrigin(request, this.boot.config.api.publicUrl);
     await this.rateLimits.chargeAddress(request);
-    const url = await this.sessions.endSession(request, response, this.#cookieOptions(request));
-    return { ...noContent(), headers: url === undefined ? {} : { 'X-Kloset-Sign-Out': url } };
+    const url = await this.sessions.endSession(request, response, this.#buildCookieOptions(request));
+    return { ...noContentResponse(), headers: url === undefined ? {} : { 'X-Kloset-Sign-Out': url } };
   }
 
   @Operation(routes.beginOpenId)
@@ -62,10 +76,10 @@ export class SessionController {
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
-    const back = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
-    const { url, begun } = await this.#requireOpenId().begin(back);
+    const returnFragment = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
+    const { url, begun } = await this.#requireOpenId().begin(returnFragment);
     response.cookie(SIGN_IN_COOKIE, begun, {
-      ...this.#publicCookieOptions(request),
+      ...this.#buildPublicCookieOptions(request),
       sameSite: 'lax',
       maxAge: SIGN_IN_MS,
     });
@@ -77,17 +91,18 @@ export class SessionController {
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
-    const cookie = this.#publicCookieOptions(request);
+    const cookie = this.#buildPublicCookieOptions(request);
     response.clearCookie(SIGN_IN_COOKIE, cookie);
     const { search } = new URL(request.originalUrl, 'http://here');
-    const { person, back, signOutUrl } = await this.#requireOpenId().finish(
-      readCookie(request, SIGN_IN_COOKIE) ?? '',
-      search,
-    );
+    const {
+      person,
+      back: returnFragment,
+      signOutUrl,
+    } = await this.#requireOpenId().finish(readCookie(request, SIGN_IN_COOKIE) ?? '', search);
     await this.sessions.startSession(person, response, cookie, signOutUrl);
     // A relative URL from /v1/session/openid/callback to the console also works behind a proxy with a path
     // prefix.
-    return seeOtherRedirect(`../../../${back}`);
+    return seeOtherRedirect(`../../../${returnFragment}`);
   }
 
   #requireOpenId(): OpenId {
@@ -98,13 +113,13 @@ export class SessionController {
     });
   }
 
-  #cookieOptions(request: Request, origin?: string): CookieOptions {
-    return cookieOptions(request, this.boot.config.api.publicUrl, origin);
+  #buildCookieOptions(request: Request, origin?: string): CookieOptions {
+    return buildCookieOptions(request, this.boot.config.api.publicUrl, origin);
   }
 
   /** The redirect from the provider goes to the public URL and has no Origin header. */
-  #publicCookieOptions(request: Request): CookieOptions {
-    return this.#cookieOptions(request, parseOrigin(this.boot.config.api.publicUrl));
+  #buildPublicCookieOptions(request: Request): CookieOptions {
+    return this.#buildCookieOptions(request, parseOrigin(this.boot.config.api.publicUrl));
   }
 
   async #buildSessionView(

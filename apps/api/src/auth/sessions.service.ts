@@ -73,9 +73,9 @@ export class SessionsService {
     const token = await this.#tokens.encrypt({ jti, holder }, endsAt);
     if (signOutUrl !== undefined && this.#redisMonitor.isAvailable()) {
       // The URL holds the ID token, which can be too large for a cookie. Without Redis, signing out ends only our session.
-      const encrypted = await this.#signOutTokens.encrypt({ jti, signOutUrl }, endsAt);
+      const encryptedToken = await this.#signOutTokens.encrypt({ jti, signOutUrl }, endsAt);
       await this.#redis.client
-        .set(names.signOut(this.#redis.prefix, jti), encrypted, 'PX', sessionLifetime)
+        .set(names.signOut(this.#redis.prefix, jti), encryptedToken, 'PX', sessionLifetime)
         .catch(() => undefined);
     }
     response.cookie(COOKIE, token, { ...cookie, maxAge: sessionLifetime });
@@ -107,10 +107,10 @@ export class SessionsService {
     // Without Redis the cookie is still cleared, but other replicas cannot learn of the revocation.
     if (!this.#redisMonitor.isAvailable()) return undefined;
     await this.#redis.client.set(name, '1', 'EXAT', content.exp).catch(() => undefined);
-    const encrypted = await this.#redis.client
+    const encryptedToken = await this.#redis.client
       .getdel(names.signOut(this.#redis.prefix, content.jti))
       .catch(() => null);
-    const signOutState = encrypted === null ? undefined : await this.#signOutTokens.open(encrypted);
+    const signOutState = encryptedToken === null ? undefined : await this.#signOutTokens.open(encryptedToken);
     return signOutState?.jti === content.jti ? (signOutState['signOutUrl'] as string) : undefined;
   }
 

@@ -7,7 +7,7 @@ import {
   writeRequestState,
 } from '@etcd-kloset/jobs/internal';
 import {
-  activeTraceparent,
+  getActiveTraceparent,
   type ClusterDefinition,
   PlatformError,
   type Principal,
@@ -69,7 +69,7 @@ export async function assignRequestToBackup(
       joined,
       requestedBy: request.requestedBy,
     },
-    { traceparent: activeTraceparent() },
+    { traceparent: getActiveTraceparent() },
   );
   return { backup, store, joined };
 }

@@ -3,7 +3,7 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/backups.ts';
 import { type JobView } from '../contract/routes/backups.ts';
-import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { type Page } from '../http/pagination.ts';
 import { BackupsService } from './backups.service.ts';
 import type { AcceptedBackup } from './assign-request-to-backup.ts';
@@ -18,7 +18,7 @@ export class BackupsController {
     @Caller() caller: Principal,
   ): Promise<Answer<AcceptedBackup>> {
     const backup = await this.backups.request(caller, params.cluster, body ?? {}, headers['idempotency-key']);
-    return accepted(backup, { Location: `/v1/jobs/${backup.job.id}` });
+    return acceptedResponse(backup, { Location: `/v1/jobs/${backup.job.id}` });
   }
 
   @Operation(routes.listBackups)
@@ -26,7 +26,7 @@ export class BackupsController {
     @Input() { params, query }: InputOf<typeof routes.listBackups>,
     @Caller() caller: Principal,
   ): Promise<Answer<Page<JobView>>> {
-    return ok(await this.backups.listForCluster(caller, params.cluster, query));
+    return okResponse(await this.backups.listForCluster(caller, params.cluster, query));
   }
 
   @Operation(routes.listJobs)
@@ -34,7 +34,7 @@ export class BackupsController {
     @Input() { query }: InputOf<typeof routes.listJobs>,
     @Caller() caller: Principal,
   ): Promise<Answer<Page<JobView>>> {
-    return ok(await this.backups.list(caller, query));
+    return okResponse(await this.backups.list(caller, query));
   }
 
   @Operation(routes.readJob)
@@ -42,7 +42,7 @@ export class BackupsController {
     @Input() { params }: InputOf<typeof routes.readJob>,
     @Caller() caller: Principal,
   ): Promise<Answer<JobView>> {
-    return ok(await this.backups.read(caller, params.job));
+    return okResponse(await this.backups.read(caller, params.job));
   }
 
   @Operation(routes.cancelJob)
@@ -50,7 +50,7 @@ export class BackupsController {
     @Input() { params }: InputOf<typeof routes.cancelJob>,
     @Caller() caller: Principal,
   ): Promise<Answer<JobView>> {
-    return accepted(await this.backups.cancel(caller, params.job));
+    return acceptedResponse(await this.backups.cancel(caller, params.job));
   }
 
   @Operation(routes.retryJob)
@@ -59,6 +59,6 @@ export class BackupsController {
     @Caller() caller: Principal,
   ): Promise<Answer<AcceptedBackup>> {
     const backup = await this.backups.retry(caller, params.job);
-    return accepted(backup, { Location: `/v1/jobs/${backup.job.id}` });
+    return acceptedResponse(backup, { Location: `/v1/jobs/${backup.job.id}` });
   }
 }

@@ -1,5 +1,5 @@
 import { type RedisHandle, Staging } from '@etcd-kloset/jobs/internal';
-import { BOOT, type Boot, stagingLimits } from '@etcd-kloset/platform';
+import { BOOT, type Boot, getStagingLimits } from '@etcd-kloset/platform';
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { REDIS } from '../redis/redis-monitor.ts';
@@ -19,7 +19,7 @@ import { IdempotencyService } from './idempotency.service.ts';
     BackupTasks,
     {
       provide: Staging,
-      useFactory: ({ config }: Boot, redis: RedisHandle) => new Staging(redis, stagingLimits(config)),
+      useFactory: ({ config }: Boot, redis: RedisHandle) => new Staging(redis, getStagingLimits(config)),
       inject: [BOOT, REDIS],
     },
   ],

@@ -1,5 +1,5 @@
 import { type RedisHandle, isFinished, requestCancel } from '@etcd-kloset/jobs/internal';
-import { acknowledge, clusterByName, newClusterConfirmation } from '@etcd-kloset/kloset';
+import { acknowledge, clusterByName, buildNewClusterConfirmation } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -100,10 +100,10 @@ export class BackupsService {
   async #confirmNewCluster({ name, store }: RegisteredCluster): Promise<void> {
     const openedStore = await this.boot.stores.open(store, 'backup');
     await this.storeIndex.scanCluster(store, name);
-    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
-    if (newest === undefined) return;
+    const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
+    if (newestSnapshot === undefined) return;
     await acknowledge(clusterByName(openedStore.store, openedStore.ring, name), [
-      newClusterConfirmation(newest.insteadOf ?? newest.id),
+      buildNewClusterConfirmation(newestSnapshot.insteadOf ?? newestSnapshot.id),
     ]);
   }
 
@@ -118,8 +118,8 @@ export class BackupsService {
   async #describeJob(foundJob: FoundJob): Promise<JobView> {
     const view = await this.redisMonitor.runIfAvailable(() => describeJob(this.redis, foundJob));
     if (view === undefined) throw noSuchJobError(foundJob.job.data.backup);
-    const [verified] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
-    return verified!;
+    const [verifiedView] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
+    return verifiedView!;
   }
 
   async #readJobPage(

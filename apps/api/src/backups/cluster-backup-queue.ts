@@ -58,15 +58,16 @@ export class ClusterBackupQueue {
   async enqueueOrJoin(request: RequestJob, delayMs: number): Promise<{ backup: string; joined: boolean }> {
     const backup = await this.#withLock(async () => {
       if ((await this.#queue.getJob(request.request)) !== undefined) return request.request;
-      const unfinished = await this.#listUnfinished();
-      for (const job of unfinished) {
-        const merged = mergeRequestIntoJob(job.data, request, delayMs);
-        if (merged !== undefined && (await this.#updateUnlessTaken(job, merged))) return job.data.backup;
+      const unfinishedJobs = await this.#listUnfinished();
+      for (const job of unfinishedJobs) {
+        const mergedJobData = mergeRequestIntoJob(job.data, request, delayMs);
+        if (mergedJobData !== undefined && (await this.#updateUnlessTaken(job, mergedJobData)))
+          return job.data.backup;
       }
       // A schedule adds no labels, so it adds at most one backup beyond the limit.
-      if (unfinished.length >= MAX_UNFINISHED_BACKUPS && !isUnlabelledScheduledRequest(request))
+      if (unfinishedJobs.length >= MAX_UNFINISHED_BACKUPS && !isUnlabelledScheduledRequest(request))
         throw tooManyBackupsError(request);
-      await this.#append(request, delayMs, unfinished.at(-1));
+      await this.#append(request, delayMs, unfinishedJobs.at(-1));
       return request.request;
     });
     await this.startNextIfReady();
@@ -75,21 +76,21 @@ export class ClusterBackupQueue {
 
   /** Returns the backup that is running or runs next. If there is none, returns the last (ended or cancelled) backup. */
   async findCurrent(): Promise<QueuedJob | undefined> {
-    const last = await this.#readLastBackupId();
-    if (last === undefined) return undefined;
-    const [first] = await this.#listUnfinishedUpTo(last);
-    return first ?? this.#queue.getJob(last);
+    const lastBackupId = await this.#readLastBackupId();
+    if (lastBackupId === undefined) return undefined;
+    const [firstJob] = await this.#listUnfinishedUpTo(lastBackupId);
+    return firstJob ?? this.#queue.getJob(lastBackupId);
   }
 
   /** Starts the next backup if all earlier ones have ended. Safe to call at any time. */
   async startNextIfReady(): Promise<void> {
-    const last = await this.#readLastBackupId();
-    if (last === undefined) return;
-    const [first, ...behind] = await this.#listUnfinishedUpTo(last);
-    if (first !== undefined) return releaseFirstBackup(first, behind.length > 0);
-    const found = await jobWithState(this.#queue, last);
-    if (found !== undefined && isFinished(found.state))
-      await releaseRunning(this.#redis, { ...this.#place, backup: last });
+    const lastBackupId = await this.#readLastBackupId();
+    if (lastBackupId === undefined) return;
+    const [firstJob, ...laterJobs] = await this.#listUnfinishedUpTo(lastBackupId);
+    if (firstJob !== undefined) return releaseFirstBackup(firstJob, laterJobs.length > 0);
+    const lastJob = await jobWithState(this.#queue, lastBackupId);
+    if (lastJob !== undefined && isFinished(lastJob.state))
+      await releaseRunning(this.#redis, { ...this.#place, backup: lastBackupId });
   }
 
   /**
@@ -97,8 +98,8 @@ export class ClusterBackupQueue {
    * follows the `after` links back from the last job, and that chain breaks when a job is removed by hand.
    */
   async releaseIfFirst(job: QueuedJob): Promise<void> {
-    const [first] = await this.#listUnfinishedUpTo(job.data.backup);
-    if (first?.id === job.id) await releaseFirstBackup(job, false);
+    const [firstJob] = await this.#listUnfinishedUpTo(job.data.backup);
+    if (firstJob?.id === job.id) await releaseFirstBackup(job, false);
   }
 
   async #append(request: RequestJob, delayMs: number, previous: QueuedJob | undefined): Promise<void> {
@@ -130,24 +131,27 @@ export class ClusterBackupQueue {
   }
 
   async #listUnfinished(): Promise<QueuedJob[]> {
-    const last = await this.#readLastBackupId();
-    return last === undefined ? [] : this.#listUnfinishedUpTo(last);
+    const lastBackupId = await this.#readLastBackupId();
+    return lastBackupId === undefined ? [] : this.#listUnfinishedUpTo(lastBackupId);
   }
 
   /** Oldest first, without cancelled backups. */
   async #listUnfinishedUpTo(last: string): Promise<QueuedJob[]> {
     const jobs: QueuedJob[] = [];
-    const seen = new Set<string>();
-    for (let id: string | undefined = last; id !== undefined && !seen.has(id);) {
-      seen.add(id);
-      const found: Awaited<ReturnType<typeof jobWithState<QueuedJob>>> = await jobWithState(this.#queue, id);
-      if (found === undefined) break;
+    const visitedIds = new Set<string>();
+    for (let id: string | undefined = last; id !== undefined && !visitedIds.has(id);) {
+      visitedIds.add(id);
+      const jobAndState: Awaited<ReturnType<typeof jobWithState<QueuedJob>>> = await jobWithState(
+        this.#queue,
+        id,
+      );
+      if (jobAndState === undefined) break;
       if (!(await isCancelled(this.#redis, id))) {
-        if (!isFinished(found.state)) jobs.unshift(found.job);
+        if (!isFinished(jobAndState.state)) jobs.unshift(jobAndState.job);
         // A backup starts only after all earlier ones have ended.
-        if (wasStarted(found.job)) break;
+        if (wasStarted(jobAndState.job)) break;
       }
-      id = found.job.data.after;
+      id = jobAndState.job.data.after;
     }
     return jobs;
   }
@@ -214,19 +218,21 @@ function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: numbe
   const [jobLabels, requestLabels] = [job, request].map((each) =>
     isMixed && isExtraBase(each) ? undefined : each.labels,
   );
-  const own = jobLabels ?? {};
-  const added = Object.entries(requestLabels ?? {}).filter(([key, value]) => own[key] !== value);
-  if (added.some(([key]) => Object.hasOwn(own, key))) return undefined;
-  const labels = added.length === 0 ? jobLabels : { ...own, ...requestLabels };
-  if (added.length > 0 && !labelsSchema.safeParse(labels).success) return undefined;
-  const all = [job.requestedBy, ...(job.alsoRequestedBy ?? []), request.requestedBy];
-  const [requestedBy, ...others] = new Set(all.filter((name) => name !== undefined));
-  if (others.length >= MAX_REQUESTERS) return undefined;
+  const existingLabels = jobLabels ?? {};
+  const addedLabels = Object.entries(requestLabels ?? {}).filter(
+    ([key, value]) => existingLabels[key] !== value,
+  );
+  if (addedLabels.some(([key]) => Object.hasOwn(existingLabels, key))) return undefined;
+  const labels = addedLabels.length === 0 ? jobLabels : { ...existingLabels, ...requestLabels };
+  if (addedLabels.length > 0 && !labelsSchema.safeParse(labels).success) return undefined;
+  const requesters = [job.requestedBy, ...(job.alsoRequestedBy ?? []), request.requestedBy];
+  const [requestedBy, ...otherRequesters] = new Set(requesters.filter((name) => name !== undefined));
+  if (otherRequesters.length >= MAX_REQUESTERS) return undefined;
   return {
     ...job,
     labels,
     requestedBy,
-    alsoRequestedBy: others.length > 0 ? others : undefined,
+    alsoRequestedBy: otherRequesters.length > 0 ? otherRequesters : undefined,
     retryOf: job.retryOf ?? request.retryOf,
     notBefore: delayMs > 0 ? job.notBefore : undefined,
   };

@@ -12,7 +12,7 @@ import {
   type RedisHandle,
   type Staging,
 } from '@etcd-kloset/jobs/internal';
-import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
+import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 import { type BackupsQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
 import { ClusterBackupQueue, releaseWaitingBackups } from './cluster-backup-queue.ts';
@@ -53,7 +53,7 @@ export function finalizeBackups(
       });
     });
   });
-  const polling = keepRunning(
+  const pollingLoop = startBackgroundLoop(
     { name: 'finished backups', log, everyMs: POLL_INTERVAL_MS },
     async (signal) => {
       for (const [store, queue] of queues.backups) {
@@ -65,7 +65,7 @@ export function finalizeBackups(
   );
   return {
     async stop() {
-      await Promise.all([polling.stop(), ...listeners.map((close) => close())]);
+      await Promise.all([pollingLoop.stop(), ...listeners.map((close) => close())]);
     },
   };
 }
@@ -98,15 +98,15 @@ async function finalizeMissedBackups(
 ): Promise<void> {
   const now = Date.now();
   const mark = keys.schedule(redis.prefix, `settled/${store}`);
-  const since = Math.max(
+  const sinceMs = Math.max(
     Number((await orRedisError(redis.client.get(mark))) ?? 0) - CLOCKS_APART_MS,
     now - LOOK_BACK_MS,
   );
   let failure: { readonly error: unknown } | undefined;
   for (const state of ['completed', 'failed'] as const) {
-    const ids = await orRedisError(redis.client.zrangebyscore(queue.toKey(state), since, '+inf'));
-    for (let at = 0; at < ids.length; at += BATCH) {
-      const jobs = await Promise.all(ids.slice(at, at + BATCH).map((id) => queue.getJob(id)));
+    const ids = await orRedisError(redis.client.zrangebyscore(queue.toKey(state), sinceMs, '+inf'));
+    for (let offset = 0; offset < ids.length; offset += BATCH) {
+      const jobs = await Promise.all(ids.slice(offset, offset + BATCH).map((id) => queue.getJob(id)));
       for (const job of jobs) {
         if (job === undefined) continue;
         // One failure must not block the other jobs. The next reconciliation tries this job again.
@@ -147,8 +147,8 @@ export async function finalizeBackup(
     else {
       logFailed(context, job.data, error);
       if (error.code !== 'backup.cancelled') {
-        const at = new Date(job.finishedOn ?? Date.now()).toISOString();
-        await recordFailedBackup(redis, store, { cluster, backup, at, error });
+        const finishedAt = new Date(job.finishedOn ?? Date.now()).toISOString();
+        await recordFailedBackup(redis, store, { cluster, backup, at: finishedAt, error });
       }
     }
   }

@@ -52,8 +52,8 @@ export class IdempotencyService {
 }
 
 function readStoredResponse(storedJson: string | null, request: string): unknown {
-  const first = storedResponseSchema.parse(JSON.parse(storedJson ?? '{"request":""}'));
-  if (storedJson !== null && first.request !== request) {
+  const firstResponse = storedResponseSchema.parse(JSON.parse(storedJson ?? '{"request":""}'));
+  if (storedJson !== null && firstResponse.request !== request) {
     throw new ApiError(
       'idempotency.other-request',
       'This Idempotency-Key was already used for a different request.',
@@ -62,7 +62,7 @@ function readStoredResponse(storedJson: string | null, request: string): unknown
       },
     );
   }
-  if (first.answer === undefined) {
+  if (firstResponse.answer === undefined) {
     throw new ApiError(
       'idempotency.under-way',
       'The first request with this Idempotency-Key is still being processed.',
@@ -72,7 +72,7 @@ function readStoredResponse(storedJson: string | null, request: string): unknown
       },
     );
   }
-  return first.answer;
+  return firstResponse.answer;
 }
 
 function hashJson(value: unknown): string {

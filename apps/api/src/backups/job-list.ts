@@ -32,9 +32,9 @@ export async function listJobs(
   filter: JobFilter,
   { limit, cursor }: PageRequest,
 ): Promise<Page<JobView>> {
-  const after = decodeCursor(cursor, position);
+  const cursorPosition = decodeCursor(cursor, position);
   const items: JobView[] = [];
-  for await (const [foundJob, view] of iterateAllJobs(redis, [...backups.values()], filter, after)) {
+  for await (const [foundJob, view] of iterateAllJobs(redis, [...backups.values()], filter, cursorPosition)) {
     items.push(view);
     // A full page always gets a cursor, to save a look-ahead. The last page may therefore be empty.
     if (items.length === limit) return { items, next: encodeCursor(toListPosition(foundJob)) };
@@ -67,8 +67,8 @@ async function* iterateAllJobs(
       const views = await Promise.all(
         batch.map((foundJob) => describeJobIfMatching(redis, foundJob, filter)),
       );
-      for (const [at, view] of views.entries()) {
-        if (view !== undefined && isStateWanted(view.state)) yield [batch[at]!, view];
+      for (const [index, view] of views.entries()) {
+        if (view !== undefined && isStateWanted(view.state)) yield [batch[index]!, view];
       }
     }
   }
@@ -100,8 +100,8 @@ async function* iterateUnfinishedJobs(
     ),
   );
   // A job that changed its state between the queries appears twice.
-  const byId = new Map(jobLists.flat().map((each) => [each.id, each]));
-  yield [...byId.values()].sort(compareNewestFirst).filter((each) => isAfterCursor(each, after));
+  const jobsById = new Map(jobLists.flat().map((each) => [each.id, each]));
+  yield [...jobsById.values()].sort(compareNewestFirst).filter((each) => isAfterCursor(each, after));
 }
 
 function toListPosition({ at, id, state }: ListedJob): Position {
@@ -131,13 +131,13 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
   states: readonly EndedJob<Of>['state'][],
   after: JobPosition | undefined,
 ): AsyncGenerator<EndedJob<Of>[]> {
-  let from = after;
+  let pagePosition = after;
   for (;;) {
-    const maxScore = from === undefined ? '+inf' : from.at;
+    const maxScore = pagePosition === undefined ? '+inf' : pagePosition.at;
     const jobLists = await Promise.all(
       queues.flatMap((queue) =>
         states.map(async (state) => {
-          const flat = await redis.client.zrevrangebyscore(
+          const idsAndScores = await redis.client.zrevrangebyscore(
             queue.toKey(state),
             maxScore,
             '-inf',
@@ -146,17 +146,17 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
             0,
             BATCH,
           );
-          return toScorePairs(flat).map(([id, at]): EndedJob<Of> => ({ id, at, state, queue }));
+          return toScorePairs(idsAndScores).map(([id, at]): EndedJob<Of> => ({ id, at, state, queue }));
         }),
       ),
     );
     const batch = jobLists
       .flat()
       .sort(compareNewestFirst)
-      .filter((each) => isAfterCursor(each, from))
+      .filter((each) => isAfterCursor(each, pagePosition))
       .slice(0, BATCH);
-    from = batch.at(-1);
-    if (from === undefined) return;
+    pagePosition = batch.at(-1);
+    if (pagePosition === undefined) return;
     yield batch;
   }
 }

@@ -129,11 +129,11 @@ export interface FoundJob {
 /** Finds a job by the id of the backup or of a request that joined it. @throws ApiError `job.not-found` */
 export async function findJob(redis: RedisHandle, { backups }: Queues, id: string): Promise<FoundJob> {
   const state = await readRequestState(redis, id);
-  const accepted = state?.state === 'accepted' ? state : undefined;
-  const acceptingQueue = accepted === undefined ? undefined : backups.get(accepted.store);
+  const acceptedState = state?.state === 'accepted' ? state : undefined;
+  const acceptingQueue = acceptedState === undefined ? undefined : backups.get(acceptedState.store);
   // Request states expire before jobs do, so without one every queue is searched.
   for (const queue of acceptingQueue === undefined ? backups.values() : [acceptingQueue]) {
-    const job = await queue.getJob(accepted?.backup ?? id);
+    const job = await queue.getJob(acceptedState?.backup ?? id);
     if (job !== undefined) return { job, queue };
   }
   throw noSuchJobError(id);
@@ -167,9 +167,9 @@ export async function verifyResultsAgainstIndex(
   indexRefresh: IndexRefreshService,
   jobs: readonly JobView[],
 ): Promise<JobView[]> {
-  const missing = jobs.filter((job) => findContradictingProof(storeIndex, job) === 'missing');
+  const unindexedJobs = jobs.filter((job) => findContradictingProof(storeIndex, job) === 'missing');
   // A snapshot that was just committed may not be indexed yet.
-  const stores = new Set(missing.map(({ store }) => store));
+  const stores = new Set(unindexedJobs.map(({ store }) => store));
   await Promise.all(Array.from(stores, (store) => indexRefresh.indexReportedSnapshots({ store })));
   return jobs.map((job) => {
     const storedProof = findContradictingProof(storeIndex, job);

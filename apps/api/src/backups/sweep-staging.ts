@@ -1,5 +1,5 @@
 import { type RedisHandle, type Staging, isUnfinished, keys, orRedisError } from '@etcd-kloset/jobs/internal';
-import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
+import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { type Queues } from '../queues/queues.ts';
 
 const MINUTE_MS = 60_000;
@@ -13,7 +13,7 @@ export function sweepStagingPeriodically(
   staging: Pick<Staging, 'sweep' | 'usage' | 'endBackup'>,
   queues: Pick<Queues, 'backups'>,
 ): Background {
-  return keepRunning({ name: 'staging', log, everyMs: MINUTE_MS }, async (signal) => {
+  return startBackgroundLoop({ name: 'staging', log, everyMs: MINUTE_MS }, async (signal) => {
     const { ended } = await staging.sweep();
     if (ended > 0) log.warn('Removed expired chunks from the staging area.', { chunks: ended });
     for (const [backup, bytes] of Object.entries((await staging.usage()).byBackup)) {

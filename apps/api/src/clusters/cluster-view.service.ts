@@ -1,5 +1,10 @@
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Principal, type RegisteredCluster, hasRole, effectiveRpoSeconds } from '@etcd-kloset/platform';
+import {
+  type Principal,
+  type RegisteredCluster,
+  hasRole,
+  getEffectiveRpoSeconds,
+} from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { findCurrentBackup, describeJob } from '../backups/job-view.ts';
 import { type JobView } from '../contract/routes/backups.ts';
@@ -7,7 +12,7 @@ import { type ClusterView } from '../contract/routes/clusters.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
-import { nextRuns } from '../schedules/due-times.ts';
+import { listNextRuns } from '../schedules/due-times.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
@@ -61,18 +66,23 @@ export class ClusterViewService {
   }
 
   async #readStatus(registered: RegisteredCluster, now: Date): Promise<ClusterView['status']> {
-    const cluster = { ...registered, objectiveSeconds: effectiveRpoSeconds(registered) };
+    const cluster = { ...registered, objectiveSeconds: getEffectiveRpoSeconds(registered) };
     const state = this.storeIndex.get(cluster.store);
-    const { newest, newestProven, snapshots, findings } = findNewestClusterSnapshots(state, cluster.name);
-    const [next] = nextRuns(cluster, now, 1);
-    const failed = await this.#readLastFailure(cluster, newest);
+    const {
+      newest: newestSnapshot,
+      newestProven,
+      snapshots,
+      findings,
+    } = findNewestClusterSnapshots(state, cluster.name);
+    const [nextRun] = listNextRuns(cluster, now, 1);
+    const lastFailure = await this.#readLastFailure(cluster, newestSnapshot);
     const { list, clusters } = await this.problems.assess([registered], now);
     const evidence = clusters[0]!;
     return {
       health: toHealthDocument(assessHealth(list, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,
       verifiedUpTo: findings?.verifiedUpTo ?? newestProven?.revision,
-      newest: describeNewestSnapshot(newest, now),
+      newest: describeNewestSnapshot(newestSnapshot, now),
       newestProven: describeNewestSnapshot(newestProven, now),
       ...describeRpo(list, evidence),
       drill: await this.#readLastDrill(cluster),
@@ -81,22 +91,22 @@ export class ClusterViewService {
         hasProblem(list, cluster.name, 'change-log.lagging'),
         now,
       ),
-      failed,
+      failed: lastFailure,
       massDeletion: await this.#readMassDeletion(cluster, now),
       recentHours:
         state?.scannedAt &&
-        summarizeRecentHours(findIndexedCluster(state.contents, cluster.name), failed?.at, now),
+        summarizeRecentHours(findIndexedCluster(state.contents, cluster.name), lastFailure?.at, now),
       snapshots,
       running: await this.#readRunningJob(cluster),
-      nextRun: next?.toISOString(),
+      nextRun: nextRun?.toISOString(),
     };
   }
 
   async #readLastDrill({ name, store }: RegisteredCluster): Promise<ClusterView['status']['drill']> {
     const drills = (await this.runHistory.readCached(store))?.drills.values() ?? [];
-    const last = [...drills].find(({ cluster }) => cluster === name);
-    if (last === undefined) return undefined;
-    const { snapshot, at, passed, recoveryMs, error } = last;
+    const lastDrill = [...drills].find(({ cluster }) => cluster === name);
+    if (lastDrill === undefined) return undefined;
+    const { snapshot, at, passed, recoveryMs, error } = lastDrill;
     return {
       snapshot,
       at,
@@ -115,7 +125,7 @@ export class ClusterViewService {
     const changeLogStatus = (await this.runHistory.readCached(store))?.followed.get(name);
     if (changeLogStatus === undefined) return undefined;
     const { revision, until } = changeLogStatus;
-    return { revision, until, behindSeconds: ageSeconds(until, now), late: isLate };
+    return { revision, until, behindSeconds: getAgeSeconds(until, now), late: isLate };
   }
 
   async #readMassDeletion(
@@ -133,10 +143,13 @@ export class ClusterViewService {
     { name, store }: RegisteredCluster,
     newest: SnapshotView | undefined,
   ): Promise<ClusterView['status']['failed']> {
-    const failed = (await this.runHistory.readCached(store))?.failedBackups.get(name);
-    if (failed === undefined || (newest !== undefined && Date.parse(newest.time) > Date.parse(failed.at)))
+    const lastFailure = (await this.runHistory.readCached(store))?.failedBackups.get(name);
+    if (
+      lastFailure === undefined ||
+      (newest !== undefined && Date.parse(newest.time) > Date.parse(lastFailure.at))
+    )
       return undefined;
-    return { ...failed.error, job: failed.backup, at: failed.at };
+    return { ...lastFailure.error, job: lastFailure.backup, at: lastFailure.at };
   }
 
   /** The cluster's unfinished backup. It is omitted while Redis is unavailable. */
@@ -174,11 +187,11 @@ function describeCredentials(
 function describeNewestSnapshot(view: SnapshotView | undefined, now: Date): ClusterView['status']['newest'] {
   if (view === undefined) return undefined;
   const { id, time, revision, proof, alarms } = view;
-  return { id, time, revision, proof, alarms, ageSeconds: ageSeconds(time, now) };
+  return { id, time, revision, proof, alarms, ageSeconds: getAgeSeconds(time, now) };
 }
 
 /** Clock skew must not produce a negative age. */
-function ageSeconds(time: string, now: Date): number {
+function getAgeSeconds(time: string, now: Date): number {
   return Math.max(0, Math.floor((now.getTime() - Date.parse(time)) / 1000));
 }
 

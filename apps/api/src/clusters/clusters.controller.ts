@@ -3,7 +3,15 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/clusters.ts';
 import { type ClusterView, type ProbeView } from '../contract/routes/clusters.ts';
-import { type Answer, Caller, created, Input, noContent, ok, Operation } from '../http/operation.ts';
+import {
+  type Answer,
+  Caller,
+  createdResponse,
+  Input,
+  noContentResponse,
+  okResponse,
+  Operation,
+} from '../http/operation.ts';
 import type { Page } from '../http/pagination.ts';
 import { ClustersService, withNameFromPath } from './clusters.service.ts';
 import { ProbeService } from './probe.service.ts';
@@ -18,7 +26,7 @@ export class ClustersController {
     @Input() { query }: InputOf<typeof routes.listClusters>,
     @Caller() caller: Principal,
   ): Promise<Answer<Page<ClusterView>>> {
-    return ok(await this.clusters.list(caller, query));
+    return okResponse(await this.clusters.list(caller, query));
   }
 
   @Operation(routes.createCluster)
@@ -27,7 +35,7 @@ export class ClustersController {
     @Caller() caller: Principal,
   ): Promise<Answer<ClusterView>> {
     const { view } = await this.clusters.save(caller, body, 'new');
-    return created(view, { Location: clusterPath(body.name), ETag: formatEtag(view) });
+    return createdResponse(view, { Location: buildClusterPath(body.name), ETag: formatEtag(view) });
   }
 
   @Operation(routes.readCluster)
@@ -36,7 +44,7 @@ export class ClustersController {
     @Caller() caller: Principal,
   ): Promise<Answer<ClusterView>> {
     const view = await this.clusters.read(caller, params.cluster);
-    return ok(view, { ETag: formatEtag(view) });
+    return okResponse(view, { ETag: formatEtag(view) });
   }
 
   @Operation(routes.putCluster)
@@ -45,10 +53,12 @@ export class ClustersController {
     @Caller() caller: Principal,
   ): Promise<Answer<ClusterView>> {
     const { cluster: name } = params;
-    const expected = headers['if-none-match'] === '*' ? 'new' : parseEtag(headers['if-match']);
-    const { view, isNew } = await this.clusters.save(caller, withNameFromPath(name, body), expected);
+    const expectedVersion = headers['if-none-match'] === '*' ? 'new' : parseEtag(headers['if-match']);
+    const { view, isNew } = await this.clusters.save(caller, withNameFromPath(name, body), expectedVersion);
     const etag = { ETag: formatEtag(view) };
-    return isNew ? created(view, { Location: clusterPath(name), ...etag }) : ok(view, etag);
+    return isNew
+      ? createdResponse(view, { Location: buildClusterPath(name), ...etag })
+      : okResponse(view, etag);
   }
 
   @Operation(routes.patchCluster)
@@ -57,7 +67,7 @@ export class ClustersController {
     @Caller() caller: Principal,
   ): Promise<Answer<ClusterView>> {
     const view = await this.clusters.patch(caller, params.cluster, body, parseEtag(headers['if-match']));
-    return ok(view, { ETag: formatEtag(view) });
+    return okResponse(view, { ETag: formatEtag(view) });
   }
 
   @Operation(routes.deleteCluster)
@@ -66,7 +76,7 @@ export class ClustersController {
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
     await this.clusters.remove(caller, params.cluster, parseEtag(headers['if-match']));
-    return noContent();
+    return noContentResponse();
   }
 
   @Operation(routes.probeCluster)
@@ -74,7 +84,7 @@ export class ClustersController {
     @Input() { params }: InputOf<typeof routes.probeCluster>,
     @Caller() caller: Principal,
   ): Promise<Answer<ProbeView>> {
-    return ok(await this.probes.probe(caller, params.cluster));
+    return okResponse(await this.probes.probe(caller, params.cluster));
   }
 
   @Operation(routes.testConnection)
@@ -82,11 +92,11 @@ export class ClustersController {
     @Input() { body }: InputOf<typeof routes.testConnection>,
     @Caller() caller: Principal,
   ): Promise<Answer<ProbeView>> {
-    return ok(await this.probes.testUnsaved(caller, body));
+    return okResponse(await this.probes.testUnsaved(caller, body));
   }
 }
 
-function clusterPath(name: string): string {
+function buildClusterPath(name: string): string {
   return `/v1/clusters/${encodeURIComponent(name)}`;
 }
 

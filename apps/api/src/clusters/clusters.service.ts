@@ -93,10 +93,14 @@ export class ClustersService {
     requireVisibleLabels(principal, definition);
     requireUrlSafeName(name);
     if (!this.boot.stores.names.includes(store)) throw noSuchStoreError();
-    const before = await this.redisMonitor.runIfAvailable(() => this.boot.registry.get(name));
-    if (before !== undefined && expected !== 'new' && !maySeeCluster(principal, before.labels))
+    const existingCluster = await this.redisMonitor.runIfAvailable(() => this.boot.registry.get(name));
+    if (
+      existingCluster !== undefined &&
+      expected !== 'new' &&
+      !maySeeCluster(principal, existingCluster.labels)
+    )
       throw noSuchClusterError(name);
-    if (before === undefined && typeof expected === 'number') {
+    if (existingCluster === undefined && typeof expected === 'number') {
       throw new ApiError(
         'http.precondition-failed',
         `There is no cluster ${JSON.stringify(name)} to change.`,
@@ -105,19 +109,19 @@ export class ClustersService {
         },
       );
     }
-    const isNew = before === undefined;
+    const isNew = existingCluster === undefined;
     if (isNew) {
       await requireAccessToExistingBackups(this.storeIndex, principal, name);
       // Discard the schedule and RPO state of any earlier cluster with this name.
       await resetSchedule(this.redis, name);
     }
     // A BackupTarget that was created again under its old name may declare another etcd.
-    if (isNew || haveDifferentTargets(before.labels, definition.labels ?? {}))
+    if (isNew || haveDifferentTargets(existingCluster.labels, definition.labels ?? {}))
       await this.evidence.recordRegistration(definition);
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder } = principal;
     const cluster = await this.redisMonitor.runIfAvailable(() =>
-      this.boot.registry.save(definition, expected ?? before?.version ?? 'new', { secretsFolder }),
+      this.boot.registry.save(definition, expected ?? existingCluster?.version ?? 'new', { secretsFolder }),
     );
     await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
     return { view: await this.#viewWithWarnings(principal, cluster), isNew };
@@ -130,12 +134,15 @@ export class ClustersService {
     body: InputOf<typeof routes.patchCluster>['body'],
     expected: number | undefined,
   ): Promise<ClusterView> {
-    const before = await this.clusterAccess.requireFromStore(caller, name);
+    const existingCluster = await this.clusterAccess.requireFromStore(caller, name);
     // In `credentials`, null removes a stored value, so the registry must see it.
     const { credentials, ...patch } = body;
-    const merged = { ...(applyMergePatch(toEditableDefinition(before), patch) as object), credentials };
-    const definition = withNameFromPath(before.name, merged as ClusterRequest);
-    return (await this.save(caller, definition, expected ?? before.version)).view;
+    const patchedDefinition = {
+      ...(applyMergePatch(toEditableDefinition(existingCluster), patch) as object),
+      credentials,
+    };
+    const definition = withNameFromPath(existingCluster.name, patchedDefinition as ClusterRequest);
+    return (await this.save(caller, definition, expected ?? existingCluster.version)).view;
   }
 
   /** Unregisters a cluster. Its backups are kept. */
@@ -151,10 +158,10 @@ export class ClustersService {
   ): Promise<Page<ScheduleView>> {
     const now = new Date();
     const clusters = await this.clusterAccess.listVisible(caller);
-    const scheduled = clusters.filter(
+    const scheduledClusters = clusters.filter(
       ({ name, schedule }) => schedule !== undefined && name === (query.cluster ?? name),
     );
-    const page = paginate(scheduled, ({ name }) => name, query);
+    const page = paginate(scheduledClusters, ({ name }) => name, query);
     return { ...page, items: page.items.map((cluster) => describeSchedule(cluster, now)!) };
   }
 
@@ -174,7 +181,7 @@ export class ClustersService {
       });
     }
     if (schedule.paused === paused) return describeSchedule(cluster, new Date())!;
-    const changed = await this.redisMonitor.runIfAvailable(() =>
+    const updatedCluster = await this.redisMonitor.runIfAvailable(() =>
       // Keep the secrets folder of the original author, because this caller has not reviewed the rest of the
       // definition.
       this.boot.registry.save(
@@ -183,8 +190,8 @@ export class ClustersService {
         cluster,
       ),
     );
-    await this.#emitChange('cluster.changed', changed);
-    return describeSchedule(changed, new Date())!;
+    await this.#emitChange('cluster.changed', updatedCluster);
+    return describeSchedule(updatedCluster, new Date())!;
   }
 
   /** Emits the events for the clusters that a reload of the configuration added, changed or removed. */
@@ -284,8 +291,10 @@ async function requireAccessToExistingBackups(
     storeIndex.all().map(({ name }) => storeIndex.scanCluster(name, cluster)),
     LIMIT_MS,
   );
-  const newest = storeIndex.all().flatMap((state) => findNewestClusterSnapshots(state, cluster).newest ?? []);
-  if (newest.every(({ labels }) => maySeeCluster(principal, labels))) return;
+  const newestSnapshots = storeIndex
+    .all()
+    .flatMap((state) => findNewestClusterSnapshots(state, cluster).newest ?? []);
+  if (newestSnapshots.every(({ labels }) => maySeeCluster(principal, labels))) return;
   throw new ApiError(
     'auth.limited',
     `There are backups under the name ${JSON.stringify(cluster)} that your key may not see.`,

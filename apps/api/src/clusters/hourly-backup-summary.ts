@@ -1,7 +1,7 @@
 import { HOUR_STATES } from '../contract/routes/clusters.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type ClusterSnapshots } from '../store-index/store-state.ts';
-import { timeOfId } from '@etcd-kloset/kloset';
+import { parseIdTime } from '@etcd-kloset/kloset';
 
 type HourState = (typeof HOUR_STATES)[number];
 
@@ -27,7 +27,9 @@ export function summarizeRecentHours(
     return index >= 0;
   };
   // The index has the verification result of only the newest snapshots.
-  snapshots?.ids.findLast((id) => !setHourState(timeOfId(id), snapshots.newest.get(id)?.proof ?? 'stored'));
+  snapshots?.ids.findLast(
+    (id) => !setHourState(parseIdTime(id), snapshots.newest.get(id)?.proof ?? 'stored'),
+  );
   if (failedAt !== undefined) setHourState(new Date(failedAt), 'failed');
   return hours;
 }

@@ -7,10 +7,10 @@ function isObject(value: unknown): value is JsonObject {
 /** Applies a JSON merge patch (RFC 7396): objects are merged, `null` removes a field, and any other value replaces it. */
 export function applyMergePatch(target: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return patch;
-  const merged = new Map(Object.entries(isObject(target) ? target : {}));
+  const mergedFields = new Map(Object.entries(isObject(target) ? target : {}));
   for (const [key, value] of Object.entries(patch)) {
-    if (value === null) merged.delete(key);
-    else merged.set(key, applyMergePatch(merged.get(key), value));
+    if (value === null) mergedFields.delete(key);
+    else mergedFields.set(key, applyMergePatch(mergedFields.get(key), value));
   }
-  return Object.fromEntries(merged);
+  return Object.fromEntries(mergedFields);
 }

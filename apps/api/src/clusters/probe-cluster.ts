@@ -84,11 +84,11 @@ function diagnoseError(error: KlosetError): Diagnosis {
   const { code, advice, context } = error;
   const correction = CORRECTIONS[String(context['reason'])] ?? CORRECTIONS[code];
   // An etcd error about several endpoints has one line for each.
-  const message = code.startsWith('etcd.') ? error.message.replaceAll(/\s*\n\s*/g, ' ') : firstLine(error);
+  const message = code.startsWith('etcd.') ? error.message.replaceAll(/\s*\n\s*/g, ' ') : getFirstLine(error);
   return { severity: 'error', code, message, advice, ...correction };
 }
 
-function firstLine(error: KlosetError): string {
+function getFirstLine(error: KlosetError): string {
   return describeError(error).split('\n', 1)[0]!;
 }
 

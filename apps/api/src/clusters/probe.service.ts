@@ -30,10 +30,10 @@ export class ProbeService {
   async probe(caller: Principal, clusterName: string): Promise<ProbeView> {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
     // The store is asked, not Redis, because the definition decides where the password is sent.
-    const connect = async () =>
+    const loadConnection = async () =>
       loadRegisteredConnection(this.boot, await this.clusterAccess.requireFromStore(caller, name));
     return probeAndDiagnose(() =>
-      withTimeout(connect(), STORE_TIMEOUT_MS, () => storeHangsError(store, STORE_TIMEOUT_MS)),
+      withTimeout(loadConnection(), STORE_TIMEOUT_MS, () => storeHangsError(store, STORE_TIMEOUT_MS)),
     );
   }
 

@@ -3,10 +3,10 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/schedules.ts';
 import { type ScheduleView } from '../contract/routes/schedules.ts';
-import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import type { Page } from '../http/pagination.ts';
 import { ClustersService } from './clusters.service.ts';
-import { nextDueTimes } from '../schedules/due-times.ts';
+import { listNextDueTimes } from '../schedules/due-times.ts';
 
 @Controller()
 export class SchedulesController {
@@ -17,15 +17,15 @@ export class SchedulesController {
     @Input() { query }: InputOf<typeof routes.listSchedules>,
     @Caller() caller: Principal,
   ): Promise<Answer<Page<ScheduleView>>> {
-    return ok(await this.clusters.listSchedules(caller, query));
+    return okResponse(await this.clusters.listSchedules(caller, query));
   }
 
   @Operation(routes.previewSchedule)
   preview(
     @Input() { query: { cron, timeZone = 'UTC' } }: InputOf<typeof routes.previewSchedule>,
   ): Answer<{ nextRuns: string[] }> {
-    const runs = cron === undefined ? [] : nextDueTimes({ cron, timeZone }, new Date(), 5);
-    return ok({ nextRuns: runs.map((run) => run.toISOString()) });
+    const runs = cron === undefined ? [] : listNextDueTimes({ cron, timeZone }, new Date(), 5);
+    return okResponse({ nextRuns: runs.map((run) => run.toISOString()) });
   }
 
   @Operation(routes.pauseSchedule)
@@ -33,7 +33,7 @@ export class SchedulesController {
     @Input() { params }: InputOf<typeof routes.pauseSchedule>,
     @Caller() caller: Principal,
   ): Promise<Answer<ScheduleView>> {
-    return ok(await this.clusters.setSchedulePaused(caller, params.cluster, true));
+    return okResponse(await this.clusters.setSchedulePaused(caller, params.cluster, true));
   }
 
   @Operation(routes.resumeSchedule)
@@ -41,6 +41,6 @@ export class SchedulesController {
     @Input() { params }: InputOf<typeof routes.resumeSchedule>,
     @Caller() caller: Principal,
   ): Promise<Answer<ScheduleView>> {
-    return ok(await this.clusters.setSchedulePaused(caller, params.cluster, false));
+    return okResponse(await this.clusters.setSchedulePaused(caller, params.cluster, false));
   }
 }

@@ -128,8 +128,8 @@ export function parseLabelFilter(
   filter: readonly string[] | undefined,
 ): readonly (readonly [string, string])[] {
   return (filter ?? []).map((text) => {
-    const at = text.indexOf('=');
-    return [text.slice(0, at), text.slice(at + 1)] as const;
+    const separatorIndex = text.indexOf('=');
+    return [text.slice(0, separatorIndex), text.slice(separatorIndex + 1)] as const;
   });
 }
 
@@ -155,7 +155,7 @@ export const pageQuery = {
 const NO_MORE = {} as const satisfies z.ZodRawShape;
 
 /** A page of a list; `next` is missing on the last one. */
-export function pageSchema<Item extends z.ZodType, More extends z.ZodRawShape = typeof NO_MORE>(
+export function buildPageSchema<Item extends z.ZodType, More extends z.ZodRawShape = typeof NO_MORE>(
   id: string,
   item: Item,
   extraFields: More = NO_MORE as More,

@@ -123,12 +123,12 @@ function toHeaders(headers: NonNullable<AnswerShape['headers']>): ZodOpenApiResp
 
 /** One response for each problem status of the route, listing its error codes. */
 function buildProblemResponses(route: Route): Record<string, ZodOpenApiResponseObject> {
-  const byStatus = new Map<ProblemStatus, ProblemCode[]>();
+  const codesByStatus = new Map<ProblemStatus, ProblemCode[]>();
   for (const code of listProblemCodes(route)) {
-    byStatus.set(PROBLEMS[code], [...(byStatus.get(PROBLEMS[code]) ?? []), code]);
+    codesByStatus.set(PROBLEMS[code], [...(codesByStatus.get(PROBLEMS[code]) ?? []), code]);
   }
   return Object.fromEntries(
-    [...byStatus].map(([status, codes]) => [
+    [...codesByStatus].map(([status, codes]) => [
       status,
       {
         description: `${TITLES[status]}: ${codes.map((code) => `\`${code}\``).join(', ')}.`,

@@ -127,7 +127,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemStatus>> = {
 };
 
 /** The HTTP status for an error code, or 500 for an unexpected one. */
-export function httpStatusFor(code: string): ProblemStatus {
+export function getHttpStatusForCode(code: string): ProblemStatus {
   return Object.hasOwn(PROBLEMS, code) ? PROBLEMS[code as ProblemCode] : 500;
 }
 

@@ -1,6 +1,6 @@
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { openApiDocument } from './openapi.ts';
-import { PROBLEMS, httpStatusFor, TITLES } from './problems.ts';
+import { PROBLEMS, getHttpStatusForCode, TITLES } from './problems.ts';
 import { listProblemCodes } from './route.ts';
 import { OPERATIONS, ROUTES } from './route-table.ts';
 
@@ -67,9 +67,9 @@ describe('the route table', () => {
 describe('API problems', () => {
   it('each have a status for which a title exists', () => {
     for (const status of Object.values(PROBLEMS)) expect(TITLES[status]).toBeDefined();
-    expect(httpStatusFor('cluster.unknown')).toBe(404);
-    expect(httpStatusFor('nobody.foresaw')).toBe(500);
-    expect(httpStatusFor('toString')).toBe(500);
+    expect(getHttpStatusForCode('cluster.unknown')).toBe(404);
+    expect(getHttpStatusForCode('nobody.foresaw')).toBe(500);
+    expect(getHttpStatusForCode('toString')).toBe(500);
   });
 
   it('are derived from the route definition', () => {

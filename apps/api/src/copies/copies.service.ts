@@ -15,7 +15,7 @@ import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { hasSnapshot } from '../store-index/store-state.ts';
-import { type CopyState, readCopyState, finishedSinceLastScan } from './copy-state.ts';
+import { type CopyState, readCopyState, hasFinishedSinceLastScan } from './copy-state.ts';
 import { type StoreComparison } from './reconcile-copies.ts';
 import { isInStore, listReplicationTargets } from './replication-targets.ts';
 import { type IsWorthCopying, createWorthCopyingCheck } from './target-retention.ts';
@@ -67,15 +67,19 @@ export class CopiesService {
       .map(({ name }) => ({ ...foundSnapshot, store: name }))
       .find((view) => this.#findFolder(view) !== undefined);
     if (queue === undefined || source === undefined) throw notReplicatedError(foundSnapshot, to);
-    const before = await this.#readState(source, to);
-    if (before.state === 'copied' || before.state === 'running')
-      throw copyAlreadyStartedError(foundSnapshot, to, before.state);
+    const previousState = await this.#readState(source, to);
+    if (previousState.state === 'copied' || previousState.state === 'running')
+      throw copyAlreadyStartedError(foundSnapshot, to, previousState.state);
     const folder = this.#findFolder(source)!;
-    const { cluster, id: snapshot, store: from } = source;
+    const { cluster, id: snapshot, store: sourceStore } = source;
     return this.redisMonitor.runIfAvailable(async () => {
       const isSettled = (job: { finishedOn?: number }, state: string): boolean =>
-        state === 'completed' && finishedSinceLastScan(job, this.#storeIndex.get(to));
-      const isNew = await addCopy(queue, { version: 1, from, to, cluster, folder, snapshot }, isSettled);
+        state === 'completed' && hasFinishedSinceLastScan(job, this.#storeIndex.get(to));
+      const isNew = await addCopy(
+        queue,
+        { version: 1, from: sourceStore, to, cluster, folder, snapshot },
+        isSettled,
+      );
       if (!isNew) {
         const job = await orRedisError(queue.getJob(copyJobId({ folder, snapshot })));
         if (job !== undefined) await promoteJob(job);
@@ -91,8 +95,8 @@ export class CopiesService {
     if (folder === undefined || queue === undefined) return { state: 'waiting' };
     const snapshot = { folder, snapshot: view.id };
     if (isInStore(target, snapshot)) {
-      const at = target?.contents.get(folder)?.arrived.get(view.id);
-      return { state: 'copied', at: at?.toISOString() };
+      const arrivedAt = target?.contents.get(folder)?.arrived.get(view.id);
+      return { state: 'copied', at: arrivedAt?.toISOString() };
     }
     if (!this.isWorthCopying({ from: view.store, to }, snapshot)) return { state: 'skipped' };
     try {

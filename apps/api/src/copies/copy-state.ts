@@ -28,18 +28,18 @@ export async function readCopyState(
   if (foundJob === undefined) return { state: 'waiting' };
   const { job, state } = foundJob;
   const error = parseJobFailure(job);
-  const failed = error === undefined ? {} : { error };
+  const errorFields = error === undefined ? {} : { error };
   switch (state) {
     case 'completed':
-      return finishedSinceLastScan(job, target) && isCopied(job)
+      return hasFinishedSinceLastScan(job, target) && isCopied(job)
         ? { state: 'copied', at: toIsoTime(job.finishedOn) }
         : { state: 'waiting' };
     case 'failed':
-      return { state: 'failed', at: toIsoTime(job.finishedOn), ...failed };
+      return { state: 'failed', at: toIsoTime(job.finishedOn), ...errorFields };
     case 'active':
       return { state: 'running', at: toIsoTime(job.processedOn) };
     default:
-      return { state: 'waiting', at: toIsoTime(job.timestamp), ...failed };
+      return { state: 'waiting', at: toIsoTime(job.timestamp), ...errorFields };
   }
 }
 
@@ -47,7 +47,7 @@ export async function readCopyState(
  * Whether the job may have finished after the last scan of the target. If it finished earlier and the copy is
  * missing, the snapshot is copied again.
  */
-export function finishedSinceLastScan(
+export function hasFinishedSinceLastScan(
   { finishedOn = 0 }: Pick<Job, 'finishedOn'>,
   target: StoreState | undefined,
 ): boolean {

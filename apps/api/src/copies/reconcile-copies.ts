@@ -8,21 +8,21 @@ import {
   orRedisError,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
-import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
+import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { COPY_STATES } from '../contract/routes/snapshots.ts';
 import { type CopyJobQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
 import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { countSnapshots, type StoreState } from '../store-index/store-state.ts';
-import { readCopyState, type CopyState, finishedSinceLastScan } from './copy-state.ts';
+import { readCopyState, type CopyState, hasFinishedSinceLastScan } from './copy-state.ts';
 import {
   type Replication,
   listReplications,
   type SourceSnapshot,
   listMissingCopies,
 } from './replication-targets.ts';
-import { type IsWorthCopying, withoutForgotten } from './target-retention.ts';
+import { type IsWorthCopying, excludeForgottenSnapshots } from './target-retention.ts';
 
 /**
  * Makes sure that every snapshot reaches its replication targets, and reports targets that lag. It compares
@@ -41,31 +41,34 @@ export function reconcileCopies(
   const replications = listReplications(config);
   if (replications.length === 0) return { stop: () => Promise.resolve() };
   const unavailableStores = new Set<string>();
-  const rounds = keepRunning({ name: 'copies', log, everyMs: config.api.storeScan }, async (signal) => {
-    const isBack = listReplicationStores(replications).filter((store) =>
-      trackStoreBecameReachable(storeIndex, unavailableStores, store),
-    );
-    for (const replication of replications) {
-      signal.throwIfAborted();
-      const { from, to } = replication;
-      const queue = queues.copies.get(to)!;
-      // The store is back, so its copies need not wait for their back-off.
-      if (isBack.includes(from) || isBack.includes(to)) await queue.promoteJobs();
-      const { lagAfter } = config.replication;
-      const reconciled = await queueMissingCopies(
-        redis,
-        queue,
-        storeIndex,
-        replication,
-        lagAfter,
-        signal,
-        isWorthCopying,
+  const rounds = startBackgroundLoop(
+    { name: 'copies', log, everyMs: config.api.storeScan },
+    async (signal) => {
+      const isBack = listReplicationStores(replications).filter((store) =>
+        trackStoreBecameReachable(storeIndex, unavailableStores, store),
       );
-      if (reconciled === undefined) continue;
-      comparisons.set(`${from}/${to}`, reconciled);
-      await emitLagState(redis, reconciled, lagAfter);
-    }
-  });
+      for (const replication of replications) {
+        signal.throwIfAborted();
+        const { from, to } = replication;
+        const queue = queues.copies.get(to)!;
+        // The store is back, so its copies need not wait for their back-off.
+        if (isBack.includes(from) || isBack.includes(to)) await queue.promoteJobs();
+        const { lagAfter } = config.replication;
+        const reconciliation = await queueMissingCopies(
+          redis,
+          queue,
+          storeIndex,
+          replication,
+          lagAfter,
+          signal,
+          isWorthCopying,
+        );
+        if (reconciliation === undefined) continue;
+        comparisons.set(`${from}/${to}`, reconciliation);
+        await emitLagState(redis, reconciliation, lagAfter);
+      }
+    },
+  );
   /** Indexes a finished copy without waiting for the next scan. */
   const indexFinishedCopy = async (store: string, queue: CopyJobQueue, copy: string): Promise<void> => {
     const job = await queue.getJob(copy);
@@ -137,7 +140,7 @@ async function queueMissingCopies(
   const [source, target] = [storeIndex.get(replication.from), storeIndex.get(replication.to)];
   if (source?.scannedAt === undefined) return undefined;
   const missingCopies = listMissingCopies(storeIndex, replication);
-  const copiesToMake = await withoutForgotten(
+  const copiesToMake = await excludeForgottenSnapshots(
     redis,
     replication.to,
     missingCopies.filter((snapshot) => isWorthCopying(replication, snapshot)),
@@ -154,8 +157,8 @@ async function queueMissingCopies(
   });
   // For an unscanned target, only snapshots with a job have a known state.
   const copyStates = copiesToMake.flatMap((snapshot, at) => {
-    const { state, at: since } = states[at]!;
-    return isTargetKnown || since !== undefined ? [{ snapshot, state }] : [];
+    const { state, at: stateSince } = states[at]!;
+    return isTargetKnown || stateSince !== undefined ? [{ snapshot, state }] : [];
   });
   if (!isTargetKnown && copyStates.length === 0) return undefined;
   const counts = Object.fromEntries(
@@ -163,12 +166,20 @@ async function queueMissingCopies(
   ) as Record<CopyState['state'], number>;
   counts.copied += countSnapshots(source.contents) - missingCopies.length;
   counts.skipped += missingCopies.length - copiesToMake.length;
-  const missing = copyStates.flatMap(({ snapshot, state }) => (state === 'copied' ? [] : [snapshot]));
-  const lateCopies = missing.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
-  const failed = copiesToMake.flatMap(({ cluster }, at) =>
+  const missingSnapshots = copyStates.flatMap(({ snapshot, state }) =>
+    state === 'copied' ? [] : [snapshot],
+  );
+  const lateCopies = missingSnapshots.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
+  const failedCopies = copiesToMake.flatMap(({ cluster }, at) =>
     states[at]!.state === 'failed' ? [{ cluster, error: states[at]!.error }] : [],
   );
-  return { ...replication, states: counts, oldest: missing.at(-1), late: lateCopies, failed };
+  return {
+    ...replication,
+    states: counts,
+    oldest: missingSnapshots.at(-1),
+    late: lateCopies,
+    failed: failedCopies,
+  };
 }
 
 function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: SourceSnapshot): CopyJob {
@@ -177,7 +188,7 @@ function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: Sou
 
 function createSkipRequeueCheck(source: StoreState, target: StoreState): IsSettledCopy {
   return (job, state) => {
-    if (state === 'completed') return finishedSinceLastScan(job, target);
+    if (state === 'completed') return hasFinishedSinceLastScan(job, target);
     const isWorthIt = source.error === undefined && target.error === undefined;
     return !isWorthIt || Date.now() - (job.finishedOn ?? 0) < AGAIN_AFTER_MS;
   };
@@ -200,10 +211,12 @@ async function emitLagState(
   lagAfterMs: number,
 ): Promise<void> {
   const state = late.length > 0 ? 'lagging' : 'current';
-  const before = await orRedisError(redis.client.set(keys.lagging(redis.prefix, from, to), state, 'GET'));
-  if (before === state) return;
+  const previousState = await orRedisError(
+    redis.client.set(keys.lagging(redis.prefix, from, to), state, 'GET'),
+  );
+  if (previousState === state) return;
   if (late.length > 0) {
     const ageMs = Date.now() - Math.min(...late.map(({ time }) => time.getTime()));
     await emitEvent(redis, 'copy.lagging', { store: to, from, snapshots: late.length, ageMs, lagAfterMs });
-  } else if (before === 'lagging') await emitEvent(redis, 'copy.recovered', { store: to, from });
+  } else if (previousState === 'lagging') await emitEvent(redis, 'copy.recovered', { store: to, from });
 }

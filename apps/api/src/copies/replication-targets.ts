@@ -1,7 +1,7 @@
-import { timeOfId } from '@etcd-kloset/kloset';
+import { parseIdTime } from '@etcd-kloset/kloset';
 import { type Configuration } from '@etcd-kloset/platform';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { hasSnapshot, unreadableIds, type StoreState } from '../store-index/store-state.ts';
+import { hasSnapshot, listUnreadableIds, type StoreState } from '../store-index/store-state.ts';
 
 /** One store whose snapshots are copied to another. */
 export interface Replication {
@@ -31,7 +31,8 @@ export function listReplicationTargets(
   store: string,
 ): readonly string[] {
   const targets = new Set(stores[store]?.replicateTo);
-  for (const target of targets) for (const next of stores[target]?.replicateTo ?? []) targets.add(next);
+  for (const target of targets)
+    for (const nextStore of stores[target]?.replicateTo ?? []) targets.add(nextStore);
   targets.delete(store);
   return [...targets];
 }
@@ -80,13 +81,13 @@ export function listMissingCopies(
   const targetContents = storeIndex.get(to)?.contents;
   return [...(storeIndex.get(from)?.contents ?? [])]
     .flatMap(([folder, indexedCluster]) => {
-      const without = new Set([
+      const excludedIds = new Set([
         ...(targetContents?.get(folder)?.ids ?? []),
-        ...unreadableIds(indexedCluster),
+        ...listUnreadableIds(indexedCluster),
       ]);
       return indexedCluster.ids
-        .filter((id) => !without.has(id))
-        .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: timeOfId(id) }));
+        .filter((id) => !excludedIds.has(id))
+        .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: parseIdTime(id) }));
     })
     .sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));
 }

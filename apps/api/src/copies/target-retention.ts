@@ -4,7 +4,7 @@ import {
   chooseSnapshotsToKeep,
   rankCompleteSnapshot,
   type RetentionRules,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -41,15 +41,15 @@ export function createWorthCopyingCheck(
     );
     if (rules === undefined) return true;
     const target = storeIndex.get(to)?.contents.get(folder);
-    const before = retainedIdsCache.get(indexedCluster.ids)?.get(to);
-    if (before !== undefined && before.inTarget === target?.ids && before.rules === rules) {
-      return before.kept.has(snapshot);
+    const cacheEntry = retainedIdsCache.get(indexedCluster.ids)?.get(to);
+    if (cacheEntry !== undefined && cacheEntry.inTarget === target?.ids && cacheEntry.rules === rules) {
+      return cacheEntry.kept.has(snapshot);
     }
     const retainedIds = chooseRetainedIds(indexedCluster, target, rules);
-    const ofTargets = retainedIdsCache.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
+    const retainedIdsByTarget = retainedIdsCache.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
     retainedIdsCache.set(
       indexedCluster.ids,
-      ofTargets.set(to, { inTarget: target?.ids, rules, kept: retainedIds }),
+      retainedIdsByTarget.set(to, { inTarget: target?.ids, rules, kept: retainedIds }),
     );
     return retainedIds.has(snapshot);
   };
@@ -63,7 +63,7 @@ function chooseRetainedIds(
 ): ReadonlySet<string> {
   const ids = [...new Set([...source.ids, ...(target?.ids ?? [])])].sort();
   const candidates = ids.map((id): Candidate => {
-    const time = timeOfId(id);
+    const time = parseIdTime(id);
     // The index has no proof for older snapshots, so they are assumed to be verified.
     const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
     return { id, time, arrived: time, worth: rankCompleteSnapshot({ proof, insteadOf }) };
@@ -75,7 +75,7 @@ function chooseRetainedIds(
 }
 
 /** Drops the snapshots that the target's retention has already removed. */
-export async function withoutForgotten(
+export async function excludeForgottenSnapshots(
   redis: RedisHandle,
   to: string,
   snapshots: readonly SourceSnapshot[],
@@ -83,8 +83,8 @@ export async function withoutForgotten(
   const remainingSnapshots: SourceSnapshot[] = [];
   for (const [folder, folderSnapshots] of Map.groupBy(snapshots, (each) => each.folder)) {
     const ids = folderSnapshots.map(({ snapshot }) => snapshot);
-    const forgotten = await findForgottenSnapshots(redis, to, folder, ids);
-    remainingSnapshots.push(...folderSnapshots.filter(({ snapshot }) => !forgotten.has(snapshot)));
+    const forgottenIds = await findForgottenSnapshots(redis, to, folder, ids);
+    remainingSnapshots.push(...folderSnapshots.filter(({ snapshot }) => !forgottenIds.has(snapshot)));
   }
   return remainingSnapshots.sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));
 }

@@ -55,31 +55,31 @@ export function openEventFeed(
   hub: EventHubService,
   { after, signal, isWanted, onTooSlow }: FeedOptions,
 ): EventFeed {
-  const live = new LiveEvents(isWanted, onTooSlow);
-  let last: string | undefined;
+  const liveEvents = new LiveEvents(isWanted, onTooSlow);
+  let lastSeenId: string | undefined;
 
   async function* iterateItems(): AsyncGenerator<FeedItem, void, undefined> {
     // Subscribe before the replay, so that events that arrive during it are buffered.
     const stopListening = hub.listen(
-      (streamedEvent) => live.add(streamedEvent),
-      (gap) => live.addGap(gap),
+      (streamedEvent) => liveEvents.add(streamedEvent),
+      (gap) => liveEvents.addGap(gap),
     );
-    const stop = (): void => live.end();
+    const stop = (): void => liveEvents.end();
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop, { once: true });
     try {
       const end = await runUnlessFeedEnded(signal, () => hub.begun.then(() => lastEventId(redis)));
       if (end === undefined) return;
-      last = after ?? end;
-      yield { is: 'position', id: last };
-      for await (const item of replayStoredEvents(redis, last, end, signal)) {
+      lastSeenId = after ?? end;
+      yield { is: 'position', id: lastSeenId };
+      for await (const item of replayStoredEvents(redis, lastSeenId, end, signal)) {
         if (item.is === 'gap' || (await isWanted(item.streamed.event))) yield item;
-        if (item.is === 'event') last = item.streamed.id;
+        if (item.is === 'event') lastSeenId = item.streamed.id;
       }
-      for await (const item of live.events()) {
+      for await (const item of liveEvents.events()) {
         // After a loss of data, new ids can be lower than the old ones.
-        if (item.is === 'gap') last = STREAM_START;
-        if (item.is === 'gap' || compareStreamIds(item.streamed.id, last) > 0) yield item;
+        if (item.is === 'gap') lastSeenId = STREAM_START;
+        if (item.is === 'gap' || compareStreamIds(item.streamed.id, lastSeenId) > 0) yield item;
       }
     } finally {
       signal.removeEventListener('abort', stop);
@@ -90,8 +90,10 @@ export function openEventFeed(
   return {
     items: iterateItems(),
     position: () => {
-      const { seen } = live;
-      return last === undefined || seen === undefined || compareStreamIds(seen, last) < 0 ? last : seen;
+      const { seen } = liveEvents;
+      return lastSeenId === undefined || seen === undefined || compareStreamIds(seen, lastSeenId) < 0
+        ? lastSeenId
+        : seen;
     },
   };
 }

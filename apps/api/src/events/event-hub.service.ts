@@ -1,5 +1,5 @@
 import { type EventGap, type StreamedEvent, lastEventId, readEvents } from '@etcd-kloset/jobs/internal';
-import { BOOT, type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
+import { BOOT, type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 
@@ -19,13 +19,13 @@ export class EventHubService implements OnApplicationShutdown {
     const readerStart = Promise.withResolvers<undefined>();
     this.begun = readerStart.promise;
     // After a failure, reading resumes at this id.
-    let from: string | undefined;
+    let startId: string | undefined;
     // These commands wait while Redis is unavailable.
-    this.#reader = keepRunning({ name: 'events', log, everyMs: 1000 }, async (signal) => {
-      from ??= await unlessAborted(lastEventId(redis), signal);
+    this.#reader = startBackgroundLoop({ name: 'events', log, everyMs: 1000 }, async (signal) => {
+      startId ??= await unlessAborted(lastEventId(redis), signal);
       readerStart.resolve(undefined);
       const events = readEvents(redis, {
-        from,
+        from: startId,
         signal,
         onGap: (gap) => {
           log.warn('Some events were lost: the event stream has a gap.', { ...gap });
@@ -34,7 +34,7 @@ export class EventHubService implements OnApplicationShutdown {
         onUnreadable: ({ id, type, error }) => log.warn('An event cannot be read.', { id, type, error }),
       });
       for await (const streamedEvent of events) {
-        from = streamedEvent.id;
+        startId = streamedEvent.id;
         for (const listener of this.#listeners.keys()) listener(streamedEvent);
       }
     });

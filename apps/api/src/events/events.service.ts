@@ -38,8 +38,8 @@ export class EventsService {
     await this.redisMonitor.runIfAvailable(() => this.clusterAccess.listAll());
     const releaseSlot = this.#readers.take(tooManyStreamsError);
     const disconnection = abortOnClose(response);
-    const revoked = watchForRevocation(caller, () => this.auth.identifyCaller(request), disconnection);
-    const signal = AbortSignal.any([disconnection, this.boot.stop.asked, revoked]);
+    const revocation = watchForRevocation(caller, () => this.auth.identifyCaller(request), disconnection);
+    const signal = AbortSignal.any([disconnection, this.boot.stop.asked, revocation]);
     try {
       response.status(200).set({
         'Content-Type': 'text/event-stream; charset=utf-8',
@@ -80,15 +80,15 @@ export function watchForRevocation(
   identifyAgain: () => Promise<{ readonly principal: Principal } | undefined>,
   disconnection: AbortSignal,
 ): AbortSignal {
-  const revoked = new AbortController();
+  const revocation = new AbortController();
   const timer = setInterval(() => {
     identifyAgain().then(
-      (now) => isDeepStrictEqual(now?.principal, caller) || revoked.abort(),
-      () => revoked.abort(),
+      (now) => isDeepStrictEqual(now?.principal, caller) || revocation.abort(),
+      () => revocation.abort(),
     );
   }, ACCESS_CHECK_MS);
   disconnection.addEventListener('abort', () => clearInterval(timer));
-  return revoked.signal;
+  return revocation.signal;
 }
 
 interface EventQuery {
@@ -111,7 +111,7 @@ export function createEventFilter(
   principal: Principal,
   { type, cluster }: EventQuery,
 ): EventFilter {
-  const learning = new Map<string, Promise<void>>();
+  const pendingLookups = new Map<string, Promise<void>>();
 
   function refreshClusterLabels(clusterName: string): void {
     // If the lookup fails, the last known labels apply.
@@ -119,9 +119,9 @@ export function createEventFilter(
       .refreshLabels(clusterName)
       .catch(() => undefined)
       .finally(() => {
-        if (learning.get(clusterName) === refresh) learning.delete(clusterName);
+        if (pendingLookups.get(clusterName) === refresh) pendingLookups.delete(clusterName);
       });
-    learning.set(clusterName, refresh);
+    pendingLookups.set(clusterName, refresh);
   }
 
   return ({ type: eventType, data }) => {
@@ -134,7 +134,7 @@ export function createEventFilter(
     if (CHANGES.includes(eventType) || !clusterAccess.knowsLabels(clusterName))
       refreshClusterLabels(clusterName);
     // Events that follow a change also wait for the new labels.
-    const pendingLookup = learning.get(clusterName);
+    const pendingLookup = pendingLookups.get(clusterName);
     return pendingLookup === undefined
       ? clusterAccess.maySee(principal, clusterName)
       : pendingLookup.then(() => clusterAccess.maySee(principal, clusterName));

@@ -10,10 +10,10 @@ export interface RejectingLimiter {
 }
 
 export function createRejectingLimiter(maxSlots: number): RejectingLimiter {
-  const places = new Semaphore(maxSlots);
+  const semaphore = new Semaphore(maxSlots);
   return {
     take(createFullError) {
-      const release = places.tryAcquire();
+      const release = semaphore.tryAcquire();
       if (release === undefined) throw createFullError();
       return release;
     },
@@ -42,7 +42,7 @@ export interface SlotPool {
 const TIMEOUT_MS = 10_000;
 
 export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPool {
-  const places = new Semaphore(maxSlots);
+  const semaphore = new Semaphore(maxSlots);
   const holders = new Set<AbortController>();
 
   async function waitForSlot(
@@ -51,12 +51,12 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
   ): Promise<Release> {
     const timeout = new AbortController();
     const timer = setTimeout(() => timeout.abort(createFullError()), timeoutMs);
-    const acquiring = places.acquire({
+    const slotPromise = semaphore.acquire({
       signal: AbortSignal.any(disconnection ? [disconnection, timeout.signal] : [timeout.signal]),
     });
     for (const holder of holders) holder.abort();
     try {
-      return await acquiring;
+      return await slotPromise;
     } finally {
       clearTimeout(timer);
     }
@@ -65,10 +65,10 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
   return {
     async take(createFullError, disconnection) {
       disconnection?.throwIfAborted();
-      const release = places.tryAcquire() ?? (await waitForSlot(createFullError, disconnection));
+      const release = semaphore.tryAcquire() ?? (await waitForSlot(createFullError, disconnection));
       const releaseRequest = new AbortController();
       holders.add(releaseRequest);
-      if (places.waitingCount > 0) releaseRequest.abort();
+      if (semaphore.waitingCount > 0) releaseRequest.abort();
       return {
         releaseRequest: releaseRequest.signal,
         free: () => {

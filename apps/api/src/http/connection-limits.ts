@@ -35,21 +35,21 @@ export function applyConnectionLimits(server: Server, stop: Pick<Stop, 'asked' |
  * connections that never sent a request.
  */
 function closeIdleConnectionsOnStop(server: Server, stopRequest: AbortSignal): void {
-  const answering = new Map<Socket, number>();
+  const requestCountBySocket = new Map<Socket, number>();
   server.on('connection', (socket) => {
-    answering.set(socket, 0);
-    socket.once('close', () => answering.delete(socket));
+    requestCountBySocket.set(socket, 0);
+    socket.once('close', () => requestCountBySocket.delete(socket));
   });
   server.on('request', ({ socket }, response: ServerResponse) => {
-    answering.set(socket, (answering.get(socket) ?? 0) + 1);
+    requestCountBySocket.set(socket, (requestCountBySocket.get(socket) ?? 0) + 1);
     response.once('close', () => {
-      const openRequests = (answering.get(socket) ?? 1) - 1;
-      if (answering.has(socket)) answering.set(socket, openRequests);
+      const openRequests = (requestCountBySocket.get(socket) ?? 1) - 1;
+      if (requestCountBySocket.has(socket)) requestCountBySocket.set(socket, openRequests);
       if (stopRequest.aborted && openRequests === 0) socket.end();
     });
   });
   stopRequest.addEventListener('abort', () => {
-    for (const [socket, count] of answering) if (count === 0) socket.end();
+    for (const [socket, count] of requestCountBySocket) if (count === 0) socket.end();
   });
 }
 

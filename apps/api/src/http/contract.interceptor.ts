@@ -51,9 +51,9 @@ async function readInput(route: Route, request: Request, limits: BodyLimits): Pr
   const issues: ValidationIssue[] = [];
   const validatePart = (where: string, schema: z.ZodObject | undefined, value: () => unknown): unknown => {
     if (schema === undefined) return undefined;
-    const parsed = schema.safeParse(value());
-    if (parsed.success) return parsed.data;
-    issues.push(...toValidationIssues(where, parsed.error));
+    const parseResult = schema.safeParse(value());
+    if (parseResult.success) return parseResult.data;
+    issues.push(...toValidationIssues(where, parseResult.error));
     return undefined;
   };
   const params = validatePart('path', route.params, () => request.params);
@@ -76,8 +76,8 @@ const NO_QUERY = z.strictObject({});
 
 /** List parameters are given by repetition. Repeating any other parameter is an error. */
 function parseQuery(request: Request, schema: z.ZodObject, issues: ValidationIssue[]): unknown {
-  const at = request.originalUrl.indexOf('?');
-  const searchParams = new URLSearchParams(at < 0 ? '' : request.originalUrl.slice(at + 1));
+  const queryStart = request.originalUrl.indexOf('?');
+  const searchParams = new URLSearchParams(queryStart < 0 ? '' : request.originalUrl.slice(queryStart + 1));
   return Object.fromEntries(
     [...new Set(searchParams.keys())].map((name) => {
       const values = searchParams.getAll(name);
@@ -104,9 +104,9 @@ async function readValidatedBody(
       advice: 'Send a JSON body, with Content-Type: application/json.',
     });
   }
-  const parsed = body.schema.safeParse(json.value);
-  if (parsed.success) return parsed.data;
-  const issues = toValidationIssues('body', parsed.error);
+  const parseResult = body.schema.safeParse(json.value);
+  if (parseResult.success) return parseResult.data;
+  const issues = toValidationIssues('body', parseResult.error);
   throw new ApiError('http.bad-body', summarizeIssues('Invalid request body', issues), {
     advice: 'See /docs for the schema of the body.',
     issues,

@@ -9,20 +9,20 @@ export function observeRequests({ log, metrics }: Pick<Boot, 'log' | 'metrics'>)
   return (request: Request, response: Response, next: NextFunction): void => {
     const context = getRequestContext(request);
     const { id } = context;
-    const from = performance.now();
+    const startedAt = performance.now();
     response.setHeader('X-Request-Id', id);
     response.once('close', () => {
-      const ms = performance.now() - from;
+      const elapsedMs = performance.now() - startedAt;
       const { method } = request;
       const status = response.statusCode;
       const route = context.route?.path;
-      metrics.apiRequest.record(ms / 1000, { method, route: route ?? 'none', status: String(status) });
+      metrics.apiRequest.record(elapsedMs / 1000, { method, route: route ?? 'none', status: String(status) });
       const fields = {
         request: id,
         method,
         route,
         status,
-        ms: Math.round(ms),
+        ms: Math.round(elapsedMs),
         caller: context.principal?.name,
       };
       // Successful reads are frequent, so they are logged at debug level.
@@ -74,7 +74,7 @@ export const PAGE: Directives = {
   'frame-ancestors': ["'none'"],
 };
 
-export function securityHeaders(directives: Directives = DATA): RequestHandler {
+export function createSecurityHeadersMiddleware(directives: Directives = DATA): RequestHandler {
   const headers = helmet({
     contentSecurityPolicy: {
       useDefaults: false,

@@ -88,18 +88,21 @@ export interface Answer<Body> {
   readonly body: Body;
 }
 
-export function ok<Body>(body: Body, headers: Readonly<Record<string, string>> = {}): Answer<Body> {
+export function okResponse<Body>(body: Body, headers: Readonly<Record<string, string>> = {}): Answer<Body> {
   return { status: 200, headers, body };
 }
 
-export function created<Body>(body: Body, headers: Readonly<Record<string, string>>): Answer<Body> {
+export function createdResponse<Body>(body: Body, headers: Readonly<Record<string, string>>): Answer<Body> {
   return { status: 201, headers, body };
 }
 
-export function accepted<Body>(body: Body, headers: Readonly<Record<string, string>> = {}): Answer<Body> {
+export function acceptedResponse<Body>(
+  body: Body,
+  headers: Readonly<Record<string, string>> = {},
+): Answer<Body> {
   return { status: 202, headers, body };
 }
 
-export function noContent(): Answer<undefined> {
+export function noContentResponse(): Answer<undefined> {
   return { status: 204, headers: {}, body: undefined };
 }

@@ -23,14 +23,14 @@ export function paginate<Item>(
   { limit, cursor }: PageRequest,
   { descending = false } = {},
 ): Page<Item> {
-  const after = decodeCursor(cursor, z.string().max(600));
+  const cursorPosition = decodeCursor(cursor, z.string().max(600));
   const isAfterCursor = (key: string): boolean =>
-    after === undefined || (descending ? key < after : key > after);
-  const rest = sorted.filter((item) => isAfterCursor(keyOf(item)));
-  const items = rest.slice(0, limit);
-  const last = items.at(-1);
-  return rest.length > items.length && last !== undefined
-    ? { items, next: encodeCursor(keyOf(last)) }
+    cursorPosition === undefined || (descending ? key < cursorPosition : key > cursorPosition);
+  const remainingItems = sorted.filter((item) => isAfterCursor(keyOf(item)));
+  const items = remainingItems.slice(0, limit);
+  const lastItem = items.at(-1);
+  return remainingItems.length > items.length && lastItem !== undefined
+    ? { items, next: encodeCursor(keyOf(lastItem)) }
     : { items };
 }
 
@@ -53,8 +53,8 @@ export function decodeCursor<Schema extends z.ZodType>(
   schema: Schema,
 ): z.output<Schema> | undefined {
   if (cursor === undefined) return undefined;
-  const parsed = schema.safeParse(parseCursorJson(cursor));
-  if (parsed.success) return parsed.data;
+  const parseResult = schema.safeParse(parseCursorJson(cursor));
+  if (parseResult.success) return parseResult.data;
   throw new ApiError('http.bad-parameter', 'The cursor does not belong to this list.', {
     advice: 'Omit the cursor to start at the beginning, or pass the `next` value of the previous page.',
     issues: [{ at: 'query.cursor', message: 'does not belong to this list' }],

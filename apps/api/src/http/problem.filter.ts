@@ -6,7 +6,7 @@ import { type Boot, PlatformError, WIDER_KEY_NEEDED, BOOT, type FileNames } from
 import { type ArgumentsHost, Catch, type ExceptionFilter, NotFoundException, Inject } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { ApiError, type ValidationIssue } from '../api-error.ts';
-import { type Problem, type ProblemStatus, httpStatusFor, TITLES } from '../contract/problems.ts';
+import { type Problem, type ProblemStatus, getHttpStatusForCode, TITLES } from '../contract/problems.ts';
 import { ROUTES } from '../contract/route-table.ts';
 import { FILE_NAMES } from './secret-paths-token.ts';
 import { getRequestContext } from './operation.ts';
@@ -71,7 +71,7 @@ const STYLE =
 const PAGE_POLICY = `default-src 'none'; style-src 'sha256-${hash('sha256', STYLE, 'base64')}'; frame-ancestors 'none'`;
 
 function renderErrorPage({ detail, advice, instance }: Problem, address: string): string {
-  const home = '../'.repeat(address.split('?', 1)[0]!.split('/').length - 2);
+  const homePath = '../'.repeat(address.split('?', 1)[0]!.split('/').length - 2);
   return `<!doctype html>
 <html lang="en">
   <head>
@@ -84,7 +84,7 @@ function renderErrorPage({ detail, advice, instance }: Problem, address: string)
   <body>
     <h1>${escapeHtml(detail)}</h1>
     <p>${escapeHtml(advice ?? '')}</p>
-    ${home === '' ? '' : `<p><a href="${home}">To the console</a></p>`}
+    ${homePath === '' ? '' : `<p><a href="${homePath}">To the console</a></p>`}
     <p><small>Request id in the API log: ${escapeHtml(instance.replace('urn:uuid:', ''))}</small></p>
   </body>
 </html>
@@ -106,7 +106,7 @@ const RETRY_AFTER_SECONDS = 5;
 /** The problem response for an error. For an unexpected error it only refers to the log. */
 export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
   const error = toKlosetError(thrown);
-  const status = httpStatusFor(error.code);
+  const status = getHttpStatusForCode(error.code);
   return {
     problem: {
       type: `urn:etcd-kloset:problem:${error.code}`,
@@ -118,7 +118,7 @@ export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
       instance: `urn:uuid:${requestId}`,
       ...listValidationErrors(error),
     },
-    headers: problemHeaders(error, status),
+    headers: buildProblemHeaders(error, status),
   };
 }
 
@@ -177,7 +177,7 @@ function listValidationErrors(error: KlosetError): { readonly errors?: Validatio
   return {};
 }
 
-function problemHeaders(error: KlosetError, status: ProblemStatus): Record<string, string> {
+function buildProblemHeaders(error: KlosetError, status: ProblemStatus): Record<string, string> {
   const apiError = error instanceof ApiError ? error : undefined;
   if (status === 401) return { 'WWW-Authenticate': 'Bearer realm="etcd-kloset"' };
   if (status === 405) return { Allow: apiError?.allow.join(', ') ?? '' };

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { jsonDepth, findDuplicateKey } from './read-body.ts';
+import { computeJsonDepth, findDuplicateKey } from './read-body.ts';
 
 describe('the depth of JSON', () => {
   it.each([
@@ -11,7 +11,7 @@ describe('the depth of JSON', () => {
     ['["\\"[[[", "\\\\", []]', 2],
     ['[[[', 3],
   ])('of %s is %i', (text, depth) => {
-    expect(jsonDepth(text)).toBe(depth);
+    expect(computeJsonDepth(text)).toBe(depth);
   });
 });
 

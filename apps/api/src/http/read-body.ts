@@ -20,18 +20,18 @@ export async function readBody(
   request: Request,
   limits: BodyLimits,
 ): Promise<{ readonly value: unknown } | undefined> {
-  const announced = request.headers['content-length'];
-  if (request.headers['transfer-encoding'] === undefined && (announced ?? '0') === '0') return undefined;
+  const contentLength = request.headers['content-length'];
+  if (request.headers['transfer-encoding'] === undefined && (contentLength ?? '0') === '0') return undefined;
   requireJson(request);
-  if (Number(announced ?? 0) > limits.bytes) throw bodyTooLargeError(limits.bytes);
+  if (Number(contentLength ?? 0) > limits.bytes) throw bodyTooLargeError(limits.bytes);
   return { value: parseJsonBody(await readBodyWithTimeout(request, limits)) };
 }
 
 function requireJson({ headers, method }: Request): void {
   const type = headers['content-type']?.split(';');
   const charset = type?.slice(1).find((part) => /^\s*charset=/i.test(part));
-  const allowed = ['application/json', ...(method === 'PATCH' ? ['application/merge-patch+json'] : [])];
-  if (!allowed.includes(type?.[0]?.trim().toLowerCase() ?? '')) {
+  const allowedTypes = ['application/json', ...(method === 'PATCH' ? ['application/merge-patch+json'] : [])];
+  if (!allowedTypes.includes(type?.[0]?.trim().toLowerCase() ?? '')) {
     throw wrongContentTypeError(
       `The body must be application/json${type === undefined ? ', but Content-Type is missing' : ''}.`,
     );
@@ -72,7 +72,7 @@ function parseJsonBody(bytes: Buffer): unknown {
   } catch {
     throw malformedBodyError('The body is not UTF-8.');
   }
-  if (jsonDepth(text) > MAX_DEPTH)
+  if (computeJsonDepth(text) > MAX_DEPTH)
     throw malformedBodyError(`The body is nested deeper than ${MAX_DEPTH} levels.`);
   const value = parseJson(text);
   if (findDuplicateKey(text) !== undefined)
@@ -104,16 +104,16 @@ function bodyTooLargeError(maxBytes: number): ApiError {
 }
 
 /** The nesting depth of a JSON text. For invalid JSON it is an upper bound. */
-export function jsonDepth(text: string): number {
+export function computeJsonDepth(text: string): number {
   let depth = 0;
   let maxDepth = 0;
-  let inString = false;
-  for (let at = 0; at < text.length; at++) {
-    const char = text[at];
-    if (inString) {
-      if (char === '\\') at++;
-      else if (char === '"') inString = false;
-    } else if (char === '"') inString = true;
+  let isInString = false;
+  for (let offset = 0; offset < text.length; offset++) {
+    const char = text[offset];
+    if (isInString) {
+      if (char === '\\') offset++;
+      else if (char === '"') isInString = false;
+    } else if (char === '"') isInString = true;
     else if (char === '{' || char === '[') maxDepth = Math.max(maxDepth, ++depth);
     else if (char === '}' || char === ']') depth--;
   }
@@ -128,19 +128,19 @@ export function jsonDepth(text: string): number {
  */
 export function findDuplicateKey(text: string): string | undefined {
   /** The keys seen so far in each open object, or undefined for an array. */
-  const open: (Set<string> | undefined)[] = [];
+  const openContainers: (Set<string> | undefined)[] = [];
   let isKeyNext = false;
   for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}[\],]/g)) {
-    const keys = open.at(-1);
+    const keys = openContainers.at(-1);
     switch (token) {
       case '{':
       case '[':
-        open.push(token === '{' ? new Set() : undefined);
+        openContainers.push(token === '{' ? new Set() : undefined);
         isKeyNext = token === '{';
         break;
       case '}':
       case ']':
-        open.pop();
+        openContainers.pop();
         isKeyNext = false;
         break;
       case ',':

@@ -34,9 +34,9 @@ export async function sendParts(
 
 /** Resolves when the response can take the next part. */
 async function sendPart(response: Writable, part: Uint8Array, options: SendOptions = {}): Promise<void> {
-  for (let from = 0; from < part.byteLength; from += PIECE_BYTES) {
+  for (let offset = 0; offset < part.byteLength; offset += PIECE_BYTES) {
     if (response.destroyed) return;
-    if (!response.write(part.subarray(from, from + PIECE_BYTES))) await waitForDrain(response, options);
+    if (!response.write(part.subarray(offset, offset + PIECE_BYTES))) await waitForDrain(response, options);
   }
 }
 

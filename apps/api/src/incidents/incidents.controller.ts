@@ -3,7 +3,7 @@ import { Controller, Inject, Res } from '@nestjs/common';
 import { type Response } from 'express';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/incidents.ts';
-import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { abortOnClose } from '../http/stream-response.ts';
 import { IncidentsService } from './incidents.service.ts';
 
@@ -16,7 +16,7 @@ export class IncidentsController {
     @Input() { params, query }: InputOf<typeof routes.readTimeline>,
     @Caller() caller: Principal,
   ): Promise<Answer<routes.TimelineView>> {
-    return ok(await this.incidents.readTimeline(caller, params.cluster, query));
+    return okResponse(await this.incidents.readTimeline(caller, params.cluster, query));
   }
 
   @Operation(routes.resolveRestorePoint)
@@ -25,7 +25,7 @@ export class IncidentsController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.RestorePointView>> {
-    return ok(
+    return okResponse(
       await this.incidents.resolveRestorePoint(caller, params.cluster, query, abortOnClose(response)),
     );
   }

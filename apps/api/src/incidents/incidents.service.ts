@@ -36,13 +36,13 @@ export class IncidentsService {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
     const catalog = await this.restorePoints.readCatalog({ cluster, store });
     const now = new Date();
-    const since = new Date(Math.min(+(resolveNowKeyword(query.since) ?? +now - DAY_MS), +now - 60_000));
+    const startTime = new Date(Math.min(+(resolveNowKeyword(query.since) ?? +now - DAY_MS), +now - 60_000));
     const policy = this.boot.stores.config(store).massDeletion;
-    const { massDeletions, ...summary } = summarizeTimeline(catalog, since, now, policy);
+    const { massDeletions, ...summary } = summarizeTimeline(catalog, startTime, now, policy);
     return {
       cluster,
       store,
-      since: since.toISOString(),
+      since: startTime.toISOString(),
       until: now.toISOString(),
       ...summary,
       massDeletions: massDeletions.map((deletion) => describeMassDeletion(cluster, deletion, policy)),

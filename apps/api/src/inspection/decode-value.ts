@@ -141,9 +141,9 @@ export function renderManifest(
       advice: 'GET /v1/snapshots/{snapshot}/value returns the raw value.',
     });
   }
-  const { manifest, removed, remarks } = toManifest(object.object, { types });
+  const { manifest, removed: removedFields, remarks } = toManifest(object.object, { types });
   const comments = [
-    ...removed.map((field) => `without ${field}`),
+    ...removedFields.map((field) => `without ${field}`),
     ...object.unknownFields.map((field) => `without the unknown field ${field}`),
     ...remarks,
   ];

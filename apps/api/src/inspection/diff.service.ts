@@ -1,8 +1,8 @@
 import {
   toTextOrBase64Field,
   type Change,
-  changesBetween,
-  namespaceKeyFilter,
+  iterateChangesBetween,
+  createNamespaceKeyFilter,
   type ReadValue as ChangedValue,
 } from '@etcd-kloset/inspect';
 import {
@@ -14,7 +14,7 @@ import {
   withoutNoise,
 } from '@etcd-kloset/kubernetes';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
-import { revisionRange } from '@etcd-kloset/restore';
+import { getRevisionRange } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Response } from 'express';
 import { decodeQueryBytes, LATEST } from '../contract/common.ts';
@@ -91,12 +91,12 @@ export class DiffService {
     const signal = abortOnClose(response);
 
     const streamDiff = async (oldView: OpenedView, now: OpenedView): Promise<void> => {
-      const place = await this.readLimits.exports.take(tooManyReadsError, signal);
+      const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
       try {
-        for (const { found } of [oldView, now]) await requireThawed(this.boot, found);
+        for (const { found: foundSnapshot } of [oldView, now]) await requireThawed(this.boot, foundSnapshot);
         const prefixes = [...new Set([...oldView.view.kubernetes, ...now.view.kubernetes])];
         const opener = combineDecryptors(await oldView.cachedView.opener(), await now.cachedView.opener());
-        const leftOut = { keys: 0, objects: 0 };
+        const omittedCounts = { keys: 0, objects: 0 };
         const toChangeDocument = ({ change, key, place, before: was, after, lookAfter }: Change): Json => {
           const { group = null, resource = null, name = null } = place ?? {};
           const toValueDocument = (value: ChangedValue | undefined): Json => {
@@ -124,11 +124,11 @@ export class DiffService {
         };
         let text = '';
         let changes: Change[] = [];
-        let differ = 0;
-        const flush = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
+        let differenceCount = 0;
+        const flushChanges = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
           const entries = keysOnly ? [] : changes.map(({ key }) => ({ latin1: key }));
-          for (const { found } of oldView.found.id === now.found.id ? [now] : [oldView, now])
-            await this.reader.auditRead(caller, found, entries, !showSecrets);
+          for (const { found: foundSnapshot } of oldView.found.id === now.found.id ? [now] : [oldView, now])
+            await this.reader.auditRead(caller, foundSnapshot, entries, !showSecrets);
           if (!response.headersSent) response.status(200).set('Content-Type', 'application/jsonl');
           await write(Buffer.from(text));
           [text, changes] = ['', []];
@@ -138,31 +138,31 @@ export class DiffService {
           signal,
           withNoise: noise,
           prefix: decodeQueryBytes(prefix, base64),
-          isWanted: namespace === undefined ? undefined : namespaceKeyFilter(namespace, prefixes),
+          isWanted: namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, prefixes),
           onNoise: (noiseKind: 'key' | 'object') => {
-            leftOut[`${noiseKind}s`]++;
+            omittedCounts[`${noiseKind}s`]++;
           },
         };
-        await sendSpooledResponse(this.readLimits, place, response, async (write) => {
-          for await (const change of changesBetween(oldView.view, now.view, options)) {
-            differ++;
+        await sendSpooledResponse(this.readLimits, exportSlot, response, async (write) => {
+          for await (const change of iterateChangesBetween(oldView.view, now.view, options)) {
+            differenceCount++;
             changes.push(change);
             text += `${toJson(toChangeDocument(change))}\n`;
-            if (text.length >= PART_CHARACTERS) await flush(write);
+            if (text.length >= PART_CHARACTERS) await flushChanges(write);
           }
-          text += `${toJson({ change: null, differ, leftOut })}\n`;
-          await flush(write);
+          text += `${toJson({ change: null, differ: differenceCount, leftOut: omittedCounts })}\n`;
+          await flushChanges(write);
         });
       } finally {
-        place.free();
+        exportSlot.free();
       }
     };
 
     await this.reader
       .withSnapshot(caller, scope, (now) => {
-        const { from } = revisionRange(now.cachedView.snapshot.summary);
-        const first = before ?? { ...scope, snapshot: now.found.id, revision: from };
-        return this.reader.withSnapshot(caller, first, (oldView) => streamDiff(oldView, now));
+        const { from } = getRevisionRange(now.cachedView.snapshot.summary);
+        const firstSide = before ?? { ...scope, snapshot: now.found.id, revision: from };
+        return this.reader.withSnapshot(caller, firstSide, (oldView) => streamDiff(oldView, now));
       })
       .catch((error: unknown) => {
         // The client has disconnected.

@@ -3,12 +3,12 @@ import {
   findRevisionBeforeDeletion,
   type CompareOptions,
   exportObjects,
-  namespaceKeyFilter,
+  createNamespaceKeyFilter,
   isInKeyRange,
   type KeyEntry,
   formatKey,
   type KeyView,
-  latin1,
+  decodeLatin1,
   requireOneKubernetesCluster,
   readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
@@ -55,25 +55,25 @@ export class ExportService {
     const signal = abortOnClose(response);
     await this.reader
       .withSnapshot(caller, scope, async ({ view, cachedView, found }) => {
-        const place = await this.readLimits.exports.take(tooManyReadsError, signal);
+        const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
           const opener = await cachedView.opener();
           const notes = new ExportNotes();
-          const readable = showSecrets ? view : withoutSecrets(view, opener, () => notes.secrets++);
+          const readableView = showSecrets ? view : withoutSecrets(view, opener, () => notes.secrets++);
           const attributes = { mode: 0o600, mtime: new Date(cachedView.snapshot.summary.time) };
           const keyPrefix = decodeQueryBytes(prefix, base64);
           const isWanted =
-            namespace === undefined ? undefined : namespaceKeyFilter(namespace, view.kubernetes);
+            namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, view.kubernetes);
           const isSelected = (key: string): boolean => isInKeyRange({ prefix: keyPrefix, isWanted }, key);
           await requireOneKubernetesCluster(view, { prefix: keyPrefix, isWanted });
-          const before =
+          const stateBeforeDeletion =
             namespace === undefined
               ? undefined
               : await findRevisionBeforeDeletion(view, isSelected, namespace);
-          if (before !== undefined)
+          if (stateBeforeDeletion !== undefined)
             notes.add(
-              `Objects of the namespace were deleted. Use revision=${before.revision} to export them.`,
+              `Objects of the namespace were deleted. Use revision=${stateBeforeDeletion.revision} to export them.`,
             );
           let isAny = false;
           const addFiles: Parameters<typeof writeTar>[1] = async (add) => {
@@ -93,7 +93,7 @@ export class ExportService {
                 signal,
               };
               const result = await exportObjects(
-                readable,
+                readableView,
                 entries,
                 options,
                 async ({ path, bytes, remarks }) => {
@@ -103,12 +103,15 @@ export class ExportService {
               );
               notes.addResult(result);
             }
-            if (!isAny) throw emptyExportError(latin1(keyPrefix), namespace, before?.revision);
+            if (!isAny)
+              throw emptyExportError(decodeLatin1(keyPrefix), namespace, stateBeforeDeletion?.revision);
             await add({ name: 'NOTES.txt', bytes: notes.toFileContent(), ...attributes });
           };
-          await sendSpooledResponse(this.readLimits, place, response, (write) => writeTar(write, addFiles));
+          await sendSpooledResponse(this.readLimits, exportSlot, response, (write) =>
+            writeTar(write, addFiles),
+          );
         } finally {
-          place.free();
+          exportSlot.free();
         }
       })
       .catch((error: unknown) => {
@@ -122,14 +125,14 @@ async function* batchEntries(
   view: KeyView,
   { isWanted, ...range }: Pick<CompareOptions, 'prefix' | 'isWanted' | 'signal'>,
 ): AsyncGenerator<readonly KeyEntry[]> {
-  let many: KeyEntry[] = [];
+  let batch: KeyEntry[] = [];
   for await (const block of view.entries(range)) {
-    for (const entry of block) if (isWanted?.(entry.latin1) !== false) many.push(entry);
-    if (many.length < KEYS_AT_ONCE) continue;
-    yield many;
-    many = [];
+    for (const entry of block) if (isWanted?.(entry.latin1) !== false) batch.push(entry);
+    if (batch.length < KEYS_AT_ONCE) continue;
+    yield batch;
+    batch = [];
   }
-  if (many.length > 0) yield many;
+  if (batch.length > 0) yield batch;
 }
 
 /** Collects the contents of the archive's NOTES.txt. */
@@ -157,7 +160,7 @@ class ExportNotes {
       this.add(
         `A node registers again without its custom labels and taints. To restore them, run: ${command}`,
       );
-    for (const { key, why } of raw) this.add(`${key} is exported as its raw value: ${why}`);
+    for (const { key, why: reason } of raw) this.add(`${key} is exported as its raw value: ${reason}`);
     for (const field of unknownFields) this.#unknownFields.add(field);
   }
 
@@ -188,11 +191,11 @@ function emptyExportError(
   namespace: string | undefined,
   revisionBeforeDeletion: number | undefined,
 ): ApiError {
-  const where = [
+  const filterPhrases = [
     ...(prefix === '' ? [] : [` that begins with ${formatKey(prefix)}`]),
     ...(namespace === undefined ? [] : [` in namespace ${namespace}`]),
   ].join('');
-  return new ApiError('look.no-such-key', `There is no key${where} in the snapshot.`, {
+  return new ApiError('look.no-such-key', `There is no key${filterPhrases} in the snapshot.`, {
     advice:
       revisionBeforeDeletion === undefined
         ? 'GET /v1/snapshots/{snapshot}/levels lists the keys that your API key may see.'

@@ -1,4 +1,4 @@
-import { latin1 } from '@etcd-kloset/inspect';
+import { decodeLatin1 } from '@etcd-kloset/inspect';
 import { type LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { LATEST, snapshotId } from '../contract/common.ts';
@@ -23,9 +23,9 @@ class ResumableList {
   /** Returns the next item without consuming it, or undefined at the end. */
   async peek(): Promise<KeyItem | undefined> {
     while (this.#at >= this.#block.length) {
-      const next = await this.#blocks.next();
-      if (next.done === true) return undefined;
-      this.#block = next.value;
+      const nextBlock = await this.#blocks.next();
+      if (nextBlock.done === true) return undefined;
+      this.#block = nextBlock.value;
       this.#at = 0;
     }
     return this.#block[this.#at];
@@ -102,13 +102,13 @@ export async function readKeyPage<Item extends KeyItem>(
   lists: ResumableLists,
   { snapshot, revision, limit, position, prefix, name, depthOf = () => 0, begin }: KeyPageRequest<Item>,
 ): Promise<Page<Item>> {
-  let [, after = null, skipCount = 0, depth = 0] = position ?? [];
-  const buildListCacheKey = (): string => JSON.stringify([name, latin1(prefix), after, skipCount]);
+  let [, cursorKey = null, skipCount = 0, depth = 0] = position ?? [];
+  const buildListCacheKey = (): string => JSON.stringify([name, decodeLatin1(prefix), cursorKey, skipCount]);
   let list = lists.get(buildListCacheKey());
   // An iterator serves each page once. A repeated request starts a new iterator.
   lists.delete(buildListCacheKey());
   if (list === undefined) {
-    const afterKey = after === null ? undefined : Buffer.from(after, 'latin1');
+    const afterKey = cursorKey === null ? undefined : Buffer.from(cursorKey, 'latin1');
     const isDeeper = afterKey !== undefined && depth > (prefix?.length ?? 0);
     list = new ResumableList(
       begin({ prefix: isDeeper ? afterKey.subarray(0, depth) : prefix, after: afterKey }),
@@ -124,11 +124,14 @@ export async function readKeyPage<Item extends KeyItem>(
     items.push(item);
     bytes += item.latin1.length;
     if (JSON.stringify(item.latin1).length <= LONGEST_IN_CURSOR)
-      [after, skipCount, depth] = [item.latin1, 0, depthOf(item)];
+      [cursorKey, skipCount, depth] = [item.latin1, 0, depthOf(item)];
     else skipCount++;
     item = (await list.peek()) as Item | undefined;
   }
   if (item === undefined) return { items };
   lists.set(buildListCacheKey(), list);
-  return { items, next: encodeCursor([snapshot, after, skipCount, depth, revision] satisfies KeyPosition) };
+  return {
+    items,
+    next: encodeCursor([snapshot, cursorKey, skipCount, depth, revision] satisfies KeyPosition),
+  };
 }

@@ -5,7 +5,7 @@ import {
   type KeyEntry,
   type KeyRange,
   type KeyView,
-  latin1,
+  decodeLatin1,
   createValueDecryptor,
   type SnapshotKeyView,
   viewSnapshot,
@@ -78,13 +78,13 @@ export class KeyViewCache {
   async #openView({ store: name, id, cluster }: FoundSnapshot, revision?: number): Promise<CachedView> {
     const { store, ring } = await this.#stores.open(name, 'decrypt');
     const snapshot = await openSnapshot(store, ring, id, cluster);
-    const { free } = await this.#lookups.take(tooManyReadsError);
-    const view = await viewSnapshot(snapshot, { revision }).finally(free);
+    const { free: releaseSlot } = await this.#lookups.take(tooManyReadsError);
+    const view = await viewSnapshot(snapshot, { revision }).finally(releaseSlot);
     let opener: Promise<ValueDecryptor> | undefined;
     let customResources: Promise<readonly Resource[]> | undefined;
     const loadCustomResources = async (): Promise<readonly Resource[]> => {
-      const place = await this.#lookups.take(tooManyReadsError);
-      return readCustomResources(view).finally(place.free);
+      const lookupSlot = await this.#lookups.take(tooManyReadsError);
+      return readCustomResources(view).finally(lookupSlot.free);
     };
     return {
       snapshot,
@@ -110,8 +110,8 @@ export class KeyViewCache {
  * The key prefixes that the caller may see, or undefined for all. Nested prefixes are dropped to avoid
  * listing keys twice.
  */
-function allowedPrefixes({ keyPrefixes }: Principal): readonly string[] | undefined {
-  const prefixes = keyPrefixes?.map((text) => latin1(parseKey(text))).sort();
+function getAllowedPrefixes({ keyPrefixes }: Principal): readonly string[] | undefined {
+  const prefixes = keyPrefixes?.map((text) => decodeLatin1(parseKey(text))).sort();
   return prefixes?.filter((prefix, at) => !prefixes.slice(0, at).some((each) => prefix.startsWith(each)));
 }
 
@@ -121,12 +121,12 @@ function isWithinPrefixes(limits: readonly string[] | undefined, key: string): b
 
 /** Whether the caller may see a single key. */
 export function isVisibleTo(caller: Principal, key: string): boolean {
-  return isWithinPrefixes(allowedPrefixes(caller), key);
+  return isWithinPrefixes(getAllowedPrefixes(caller), key);
 }
 
 /** Restricts a view to the caller's key prefixes. Iterating it yields to the event loop after each block. */
 export function restrictView(caller: Principal, view: KeyView): KeyView {
-  const limits = allowedPrefixes(caller);
+  const limits = getAllowedPrefixes(caller);
   const isVisible = (key: string): boolean => isWithinPrefixes(limits, key);
   return {
     title: view.title,
@@ -142,7 +142,7 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
       }
     },
     read: (entries, take, signal) => view.read(entries, take, signal),
-    versions: async (key) => (isVisible(latin1(key)) ? view.versions(key) : []),
+    versions: async (key) => (isVisible(decodeLatin1(key)) ? view.versions(key) : []),
     deleted: async (isWanted, withRecreated) =>
       (await view.deleted?.((key) => isVisible(key) && isWanted(key), withRecreated)) ?? [],
     close: () => view.close(),
@@ -155,8 +155,8 @@ function intersectPrefixes(
   limits: readonly string[] | undefined,
 ): (Uint8Array | undefined)[] {
   if (limits === undefined) return [prefix];
-  const requestedPrefix = latin1(prefix);
-  const afterKey = latin1(after);
+  const requestedPrefix = decodeLatin1(prefix);
+  const afterKey = decodeLatin1(after);
   return limits
     .filter((limit) => limit.startsWith(requestedPrefix) || requestedPrefix.startsWith(limit))
     .map((limit) => (limit.length > requestedPrefix.length ? limit : requestedPrefix))

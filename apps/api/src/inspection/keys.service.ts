@@ -4,11 +4,11 @@ import {
   type KeyView,
   type ListingItem,
   formatKey,
-  keyDocument,
+  toKeyDocument,
   readKeyHistory,
-  latin1,
+  decodeLatin1,
   listFolder,
-  listingItemDocument,
+  toListingItemDocument,
 } from '@etcd-kloset/inspect';
 import { clusterByName, listSnapshots } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
@@ -66,26 +66,33 @@ export class KeysService {
     const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, position);
     const resolvedQuery = await this.restorePoints.resolve(caller, pinnedQuery, response);
     return this.reader.withSnapshot(caller, resolvedQuery, async (look) => {
-      const { cachedView, found } = look;
+      const { cachedView, found: foundSnapshot } = look;
       const view = contains === undefined ? look.view : filterByText(look.view, contains);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       const name = JSON.stringify([caller.name, recursive, contains]);
-      const list = { snapshot: found.id, revision: resolvedQuery.revision, limit, position, prefix, name };
-      const { items, ...rest } = recursive
+      const list = {
+        snapshot: foundSnapshot.id,
+        revision: resolvedQuery.revision,
+        limit,
+        position,
+        prefix,
+        name,
+      };
+      const { items, ...pageFields } = recursive
         ? mapPage(
             await readKeyPage<KeyEntry>(cachedView.lists, { ...list, begin: (range) => view.entries(range) }),
-            keyDocument,
+            toKeyDocument,
           )
         : mapPage(
             await readKeyPage<ListingItem>(cachedView.lists, {
               ...list,
-              depthOf: parentPathLength,
+              depthOf: getParentPathLength,
               begin: (range) => listFolder(view, range),
             }),
-            listingItemDocument,
+            toListingItemDocument,
           );
       const { revision, compactRevision } = view;
-      return { ...toSnapshotLocationFields(look), revision, compactRevision, items, ...rest };
+      return { ...toSnapshotLocationFields(look), revision, compactRevision, items, ...pageFields };
     });
   }
 
@@ -95,13 +102,13 @@ export class KeysService {
     reference: string,
     query: InputOf<typeof routes.listKeyVersions>['query'],
   ): Promise<object> {
-    const [snapshot, from] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
+    const [snapshot, startPosition] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
     return this.reader.withSnapshot(caller, { ...query, snapshot }, async (look) => {
       const versions = await findKeyVersions(look.view, query, look.cachedView.defined);
-      const end = from + query.limit;
+      const end = startPosition + query.limit;
       return {
         ...toSnapshotLocationFields(look),
-        items: versions.slice(from, end).map(keyDocument),
+        items: versions.slice(startPosition, end).map(toKeyDocument),
         ...(end < versions.length && { next: encodeCursor([look.found.id, end]) }),
       };
     });
@@ -121,7 +128,7 @@ export class KeysService {
     );
     return this.reader.withAuditedValue(caller, resolvedQuery, (look, entry, value) => ({
       ...toSnapshotLocationFields(look),
-      ...keyDocument(entry),
+      ...toKeyDocument(entry),
       ...valueDocument(value, query),
     }));
   }
@@ -139,18 +146,18 @@ export class KeysService {
     const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'decrypt');
     const cluster = clusterByName(store, ring, foundSnapshot.cluster);
     const bytes = decodeQueryBytes(key, base64)!;
-    const { free } = await this.readLimits.exports.take(tooManyReadsError, signal);
+    const { free: releaseSlot } = await this.readLimits.exports.take(tooManyReadsError, signal);
     try {
       const { snapshots } = await listSnapshots([cluster]);
       const summaries = snapshots.map(({ summary }) => summary);
-      const isVisible = isVisibleTo(caller, latin1(bytes));
-      const [oldest] = summaries;
-      const isThere = isVisible && oldest !== undefined;
-      const { events } = isThere
+      const isVisible = isVisibleTo(caller, decodeLatin1(bytes));
+      const [oldestSnapshot] = summaries;
+      const hasVisibleSnapshots = isVisible && oldestSnapshot !== undefined;
+      const { events } = hasVisibleSnapshots
         ? await readKeyHistory({ cluster, summaries, signal }, bytes)
         : { events: [] };
       if (events.length === 0)
-        throw noSuchKeyError(formatKey(latin1(bytes)), `any snapshot of ${foundSnapshot.cluster}`);
+        throw noSuchKeyError(formatKey(decodeLatin1(bytes)), `any snapshot of ${foundSnapshot.cluster}`);
       const items = events.slice(-MAX_HISTORY_ITEMS).reverse().map(toHistoryItem);
       return {
         snapshot: foundSnapshot.id,
@@ -159,14 +166,14 @@ export class KeysService {
         items,
       };
     } finally {
-      free();
+      releaseSlot();
     }
   }
 }
 
 /** Filters a view to the keys that contain a text, ignoring case. */
 function filterByText(view: KeyView, text: string): KeyView {
-  const searchText = lowercaseAscii(latin1(Buffer.from(text)));
+  const searchText = lowercaseAscii(decodeLatin1(Buffer.from(text)));
   return {
     ...view,
     async *entries(range) {
@@ -190,7 +197,7 @@ function mapPage<Item>({ items, ...rest }: Page<Item>, documentOf: (item: Item) 
 }
 
 /** The length of the parent path of a key or level. A leading slash does not count as a level. */
-function parentPathLength({ latin1, entry }: ListingItem): number {
+function getParentPathLength({ latin1, entry }: ListingItem): number {
   const slash = latin1.lastIndexOf('/', latin1.length - (entry === undefined ? 2 : 1));
   return slash <= 0 ? 0 : slash + 1;
 }

@@ -5,7 +5,7 @@ import {
   type KeyEntry,
   formatKey,
   type KeyView,
-  latin1,
+  decodeLatin1,
   readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
@@ -99,21 +99,21 @@ export class ManifestsService {
   ): Promise<RestoreManifestView & { readonly omissions: readonly string[] }> {
     requireSecretAccess(caller, showSecrets);
     const files: ExportedFile[] = [];
-    const included: RestoreManifestView['included'] = [];
-    const leftOut: RestoreManifestView['leftOut'] = [];
-    const owned = new Map<string, number>();
+    const includedObjects: RestoreManifestView['included'] = [];
+    const omittedObjects: RestoreManifestView['leftOut'] = [];
+    const ownedObjectCounts = new Map<string, number>();
     const budget = { bytes: MAX_MIB * 1024 * 1024 };
     let revision = 0;
     let cluster = '';
     for (const { keys, deleted = false, ...scope } of sources) {
       await this.reader.withSnapshot(caller, scope, async ({ view, cachedView, found }) => {
-        const place = await this.readLimits.exports.take(tooManyReadsError, signal);
+        const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
           const opener = await cachedView.opener();
           const entries = await (deleted ? findDeletedEntries : findEntries)(view, keys, budget);
           const outcomes = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
-          const readable = showSecrets
+          const readableView = showSecrets
             ? view
             : withoutSecrets(view, opener, (entry) => outcomes.set(entry, 'secret'));
           const options = {
@@ -123,19 +123,20 @@ export class ManifestsService {
             types: await readApiServicesAndCrds(cachedView.view, entries),
             signal,
           };
-          const { madeAgain } = await exportObjects(readable, entries, options, (file) => {
+          const { madeAgain } = await exportObjects(readableView, entries, options, (file) => {
             const isManifest = file.path.endsWith('.yaml');
             outcomes.set(file.key, isManifest ? 'included' : 'not-an-object');
             if (isManifest) files.push(file);
             return Promise.resolve();
           });
-          for (const [kind, count] of madeAgain) owned.set(kind, (owned.get(kind) ?? 0) + count);
+          for (const [kind, count] of madeAgain)
+            ownedObjectCounts.set(kind, (ownedObjectCounts.get(kind) ?? 0) + count);
           for (const entry of entries) {
             const { group, resource, namespace, name } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
             const object = { key: formatKey(entry.latin1), group, resource, namespace, name };
             const reason = outcomes.get(entry) ?? 'owned';
-            if (reason === 'included') included.push(object);
-            else leftOut.push({ ...object, reason });
+            if (reason === 'included') includedObjects.push(object);
+            else omittedObjects.push({ ...object, reason });
           }
           await this.reader.auditRead(
             caller,
@@ -146,11 +147,11 @@ export class ManifestsService {
           revision = Math.max(revision, view.revision);
           cluster = found.cluster;
         } finally {
-          place.free();
+          exportSlot.free();
         }
       });
     }
-    const omissions = describeOmissions(leftOut, owned);
+    const omissions = describeOmissions(omittedObjects, ownedObjectCounts);
     // The paths of an export sort in the order in which the objects can be applied.
     files.sort((a, b) => (a.path < b.path ? -1 : 1));
     const documents = files.map(
@@ -158,7 +159,15 @@ export class ManifestsService {
     );
     const yaml = [formatYamlComments(omissions), ...documents].filter((text) => text !== '').join('---\n');
     const file = `${cluster.replaceAll(/^-|[^\w.-]+/g, '_').slice(0, 60)}-revision-${revision}.yaml`;
-    return { yaml, revision, included, leftOut, omissions, file, ...describeHowToApply(files, file) };
+    return {
+      yaml,
+      revision,
+      included: includedObjects,
+      leftOut: omittedObjects,
+      omissions,
+      file,
+      ...describeHowToApply(files, file),
+    };
   }
 }
 
@@ -170,12 +179,12 @@ function describeHowToApply(
   const remarks = manifests.flatMap(({ key, remarks: texts }) =>
     texts.map((text) => ({ text, key: formatKey(key.latin1), command: findFreeVolumeCommand(text) })),
   );
-  const byText = Map.groupBy(
+  const remarksByText = Map.groupBy(
     remarks.filter(({ command }) => command === undefined),
     ({ text }) => text,
   );
   return {
-    remarks: Array.from(byText, ([text, group]) => ({ text, keys: group.map(({ key }) => key) })),
+    remarks: Array.from(remarksByText, ([text, group]) => ({ text, keys: group.map(({ key }) => key) })),
     commands: {
       freeVolumes: remarks.flatMap(({ command }) => command ?? []),
       apply: buildApplyCommands(manifests, { all: ['-f', file], definitions: ['-f', file] }),
@@ -205,18 +214,18 @@ async function findEntries(
   for (const key of keys) {
     const prefix = Buffer.from(key);
     const isFolder = key.endsWith('/');
-    let exists = false;
+    let keyExists = false;
     for await (const block of view.entries({ prefix })) {
       // If a key exists, it is the first entry that has it as a prefix.
       const matchingEntries = isFolder
         ? block
-        : block.slice(0, 1).filter((entry) => entry.latin1 === latin1(prefix));
+        : block.slice(0, 1).filter((entry) => entry.latin1 === decodeLatin1(prefix));
       for (const entry of matchingEntries) entries.set(entry.latin1, entry);
       chargeByteBudget(budget, matchingEntries);
-      exists ||= matchingEntries.length > 0;
+      keyExists ||= matchingEntries.length > 0;
       if (!isFolder) break;
     }
-    if (!exists) throw noSuchKeyError(formatKey(latin1(prefix)), view.title);
+    if (!keyExists) throw noSuchKeyError(formatKey(decodeLatin1(prefix)), view.title);
   }
   return [...entries.values()];
 }
@@ -227,13 +236,13 @@ async function findDeletedEntries(
   keys: readonly string[],
   budget: Budget,
 ): Promise<readonly KeyEntry[]> {
-  const requestedKeys = new Set(keys.map((key) => latin1(Buffer.from(key))));
+  const requestedKeys = new Set(keys.map((key) => decodeLatin1(Buffer.from(key))));
   const entries = ((await view.deleted?.((key) => requestedKeys.has(key), true)) ?? []).map(
     ({ entry }) => entry,
   );
   for (const entry of entries) requestedKeys.delete(entry.latin1);
-  const [missing] = requestedKeys;
-  if (missing !== undefined) throw noSuchKeyError(`deleted key ${formatKey(missing)}`, view.title);
+  const [missingKey] = requestedKeys;
+  if (missingKey !== undefined) throw noSuchKeyError(`deleted key ${formatKey(missingKey)}`, view.title);
   chargeByteBudget(budget, entries);
   return entries;
 }

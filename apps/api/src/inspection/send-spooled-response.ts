@@ -72,9 +72,9 @@ async function* spoolIncrementally(
         folder: spoolFolder,
         releaseRequest,
         reserve: () => {
-          const first = spool.reserve(AHEAD_BYTES);
-          if (first === undefined) return undefined;
-          first();
+          const firstReservation = spool.reserve(AHEAD_BYTES);
+          if (firstReservation === undefined) return undefined;
+          firstReservation();
           const ownReservations = (reservations = []) as (() => void)[];
           return () => ownReservations.forEach((giveBack) => giveBack());
         },

@@ -4,8 +4,8 @@ import {
   formatKey,
   type KeyVersion,
   type KeyView,
-  latin1,
-  candidateKeysForName,
+  decodeLatin1,
+  listCandidateKeysForName,
 } from '@etcd-kloset/inspect';
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type Resource } from '@etcd-kloset/kubernetes';
@@ -93,7 +93,7 @@ export class SnapshotReaderService {
   ): Promise<Result> {
     requireSecretAccess(caller, showSecrets);
     const readValue = async (look: OpenedView): Promise<Result> => {
-      const { view, cachedView, found } = look;
+      const { view, cachedView, found: foundSnapshot } = look;
       const versions = await findKeyVersions(view, scope, cachedView.defined);
       const entry = findVersionAtRevision(
         versions,
@@ -102,17 +102,17 @@ export class SnapshotReaderService {
         view.revision,
       );
       const opener = await cachedView.opener();
-      const { free } = await this.readLimits.lookups.take(tooManyReadsError);
+      const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
       let value: DecodedValue | undefined;
       try {
         await view.read([entry], (_, bytes) => {
           value = decodeValue(entry, bytes, opener, view.kubernetes);
         });
       } finally {
-        free();
+        releaseSlot();
       }
       const answer = await make(look, entry, value!);
-      await this.auditRead(caller, found, [entry], !showSecrets);
+      await this.auditRead(caller, foundSnapshot, [entry], !showSecrets);
       return answer;
     };
     return this.withSnapshot(caller, scope, (look) =>
@@ -174,15 +174,19 @@ export async function findKeyVersions(
   if (exactVersions.length > 0) return exactVersions;
   const candidateKeys = base64
     ? []
-    : await candidateKeysForName(key, { namespace, prefixes: view.kubernetes, defined: listCustomResources });
+    : await listCandidateKeysForName(key, {
+        namespace,
+        prefixes: view.kubernetes,
+        defined: listCustomResources,
+      });
   // A trailing slash names a whole resource kind, not one key.
-  const places = candidateKeys.filter((place) => !place.endsWith('/'));
-  for (const place of places) {
-    const versions = await view.versions(Buffer.from(place));
+  const exactKeys = candidateKeys.filter((place) => !place.endsWith('/'));
+  for (const candidateKey of exactKeys) {
+    const versions = await view.versions(Buffer.from(candidateKey));
     if (versions.length > 0) return versions;
   }
-  const namespaceSuffix = formatNamespaceSuffix(places, view.kubernetes);
-  throw noSuchKeyError(`${formatKey(latin1(givenKey))}${namespaceSuffix}`, view.title);
+  const namespaceSuffix = formatNamespaceSuffix(exactKeys, view.kubernetes);
+  throw noSuchKeyError(`${formatKey(decodeLatin1(givenKey))}${namespaceSuffix}`, view.title);
 }
 
 /** @throws ApiError `look.no-such-key`; SnapshotOperationError `moment.compacted`, `moment.ahead` */
@@ -197,9 +201,9 @@ function findVersionAtRevision(
   if (version?.modRevision !== revision && revision !== viewed) requireRevisionInSnapshot(snapshot, revision);
   if (version !== undefined && !version.isDeleted) return version;
   const name = formatKey(versions[0]!.latin1);
-  const since =
+  const absenceReason =
     version === undefined ? 'was not there yet' : `was deleted at revision ${version.modRevision}`;
-  throw noSuchKeyError(name, `snapshot ${snapshot.id} at revision ${revision}: it ${since}`);
+  throw noSuchKeyError(name, `snapshot ${snapshot.id} at revision ${revision}: it ${absenceReason}`);
 }
 
 export function noSuchKeyError(message: string, where: string): ApiError {

@@ -19,8 +19,8 @@ export class DrillsService {
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
 
   async list(caller: Principal, clusterName: string, storeName: string | undefined): Promise<DrillsView> {
-    const { name, store: home } = await this.clusterAccess.requireCluster(caller, clusterName);
-    const store = storeName ?? home;
+    const { name, store: homeStore } = await this.clusterAccess.requireCluster(caller, clusterName);
+    const store = storeName ?? homeStore;
     const queue = requireQueue(this.queues.drills, store);
     // A probe can print any value of the cluster, Secrets included.
     const showsOutput =

@@ -9,7 +9,7 @@ import {
   type queuedDrillSchema,
   type DrillsView,
 } from '../contract/routes/maintenance.ts';
-import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { MaintenanceService } from './maintenance.service.ts';
 import { DrillsService } from './drills.service.ts';
 
@@ -20,7 +20,7 @@ export class MaintenanceController {
 
   @Operation(routes.readMaintenance)
   async read(@Input() { params }: InputOf<typeof routes.readMaintenance>): Promise<Answer<MaintenanceView>> {
-    return ok(await this.maintenance.readStatus(params.store));
+    return okResponse(await this.maintenance.readStatus(params.store));
   }
 
   @Operation(routes.runMaintenance)
@@ -28,7 +28,7 @@ export class MaintenanceController {
     @Input() { params: { store, task } }: InputOf<typeof routes.runMaintenance>,
     @Caller() { name: requestedBy }: Principal,
   ): Promise<Answer<MaintenanceView>> {
-    return accepted(await this.maintenance.queueTask(store, task, requestedBy));
+    return acceptedResponse(await this.maintenance.queueTask(store, task, requestedBy));
   }
 
   @Operation(routes.readDrills)
@@ -36,7 +36,7 @@ export class MaintenanceController {
     @Input() { params, query }: InputOf<typeof routes.readDrills>,
     @Caller() caller: Principal,
   ): Promise<Answer<DrillsView>> {
-    return ok(await this.drills.list(caller, params.cluster, query.store));
+    return okResponse(await this.drills.list(caller, params.cluster, query.store));
   }
 
   @Operation(routes.drillCluster)
@@ -45,6 +45,6 @@ export class MaintenanceController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<z.infer<typeof queuedDrillSchema>>> {
-    return accepted(await this.maintenance.queueDrill(caller, params.cluster, query, response));
+    return acceptedResponse(await this.maintenance.queueDrill(caller, params.cluster, query, response));
   }
 }

@@ -48,8 +48,8 @@ export class MaintenanceService {
     query: InputOf<typeof routes.drillCluster>['query'],
     response: Response,
   ): Promise<z.infer<typeof queuedDrillSchema>> {
-    const { name: cluster, store: home } = await this.clusterAccess.requireCluster(caller, clusterName);
-    const store = query.store ?? home;
+    const { name: cluster, store: homeStore } = await this.clusterAccess.requireCluster(caller, clusterName);
+    const store = query.store ?? homeStore;
     const queue = requireQueue(this.queues.drills, store);
     const folder = (await this.boot.stores.keyOf(store)).clusterIdOf(cluster);
     const restorePoint =
@@ -77,7 +77,7 @@ export class MaintenanceService {
   async readStatus(store: string): Promise<MaintenanceView> {
     const queue = requireQueue(this.queues.keeping, store);
     const { maintenance } = this.boot.stores.config(store);
-    const { prune, check, failed } = await this.runHistory.read(store);
+    const { prune, check, failed: failedRuns } = await this.runHistory.read(store);
     const readTaskState = async (task: StoreTask): Promise<(typeof TASK_STATES)[number]> => {
       const state = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJobState(task)));
       if (state === 'unknown' || isFinished(state)) return 'idle';
@@ -89,13 +89,13 @@ export class MaintenanceService {
       prune: {
         everySeconds: maintenance.pruneEvery / 1000,
         state: await readTaskState('prune'),
-        ...describeFailedRun(failed.prune),
+        ...describeFailedRun(failedRuns.prune),
         ...(prune === undefined ? {} : { last: prune }),
       },
       check: {
         everySeconds: DAY_SECONDS,
         state: await readTaskState('check'),
-        ...describeFailedRun(failed.check),
+        ...describeFailedRun(failedRuns.check),
         ...(check === undefined
           ? {}
           : {

@@ -3,7 +3,7 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/retention.ts';
 import { type OrderView, type RetentionPage } from '../contract/routes/retention.ts';
-import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { RetentionService } from './retention.service.ts';
 
 @Controller()
@@ -15,7 +15,7 @@ export class RetentionController {
     @Input() { params, query }: InputOf<typeof routes.previewRetention>,
     @Caller() caller: Principal,
   ): Promise<Answer<RetentionPage>> {
-    return ok(await this.retention.preview(caller, params.cluster, query));
+    return okResponse(await this.retention.preview(caller, params.cluster, query));
   }
 
   @Operation(routes.acceptRetention)
@@ -44,5 +44,5 @@ export class RetentionController {
 }
 
 function toOrderResponse(order: OrderView): Answer<OrderView> {
-  return order.state === 'done' ? ok(order) : accepted(order);
+  return order.state === 'done' ? okResponse(order) : acceptedResponse(order);
 }

@@ -54,9 +54,9 @@ export class RetentionService {
     snapshot: string,
   ): Promise<OrderView> {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
-    const about = { store: query.store ?? store, cluster: name, snapshot };
-    requireQueue(this.queues.keeping, about.store);
-    return this.#queueSignedOrder(caller, 'accept', about);
+    const requestSubject = { store: query.store ?? store, cluster: name, snapshot };
+    requireQueue(this.queues.keeping, requestSubject.store);
+    return this.#queueSignedOrder(caller, 'accept', requestSubject);
   }
 
   async pin(
@@ -76,11 +76,11 @@ export class RetentionService {
 
   /** The retention plan that the maintenance worker would apply now. */
   async #plan(definition: RegisteredCluster, store: string, query: PageRequest): Promise<RetentionPage> {
-    const opened = await this.boot.stores.open(store, 'read');
-    const cluster = clusterByName(opened.store, opened.ring, definition.name);
+    const openedStore = await this.boot.stores.open(store, 'read');
+    const cluster = clusterByName(openedStore.store, openedStore.ring, definition.name);
     const { config, stores } = this.boot;
-    const planned = await planRetention({ config, stores }, store, cluster, definition);
-    const plan = planned?.plan ?? (await planForget(cluster, { rules: { last: -1 } }));
+    const retentionPlan = await planRetention({ config, stores }, store, cluster, definition);
+    const plan = retentionPlan?.plan ?? (await planForget(cluster, { rules: { last: -1 } }));
     const newestFirst = plan.decisions
       .map(({ snapshot: { id, time, revision, proof }, keep, reasons }) => ({
         id,
@@ -89,19 +89,19 @@ export class RetentionService {
         proof,
         keep,
         // Without a policy, `last` is only the placeholder that keeps everything.
-        reasons: reasons.filter((reason) => planned !== undefined || reason !== 'last'),
+        reasons: reasons.filter((reason) => retentionPlan !== undefined || reason !== 'last'),
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));
     const forgetCount = plan.decisions.filter(({ keep }) => !keep).length;
-    const { stopped, current } = plan;
+    const { stopped: anomaly, current } = plan;
     return {
       ...paginate(newestFirst, ({ id }) => id, query, { descending: true }),
       cluster: definition.name,
       store,
-      ...(planned === undefined ? {} : { rules: describeRetentionRules(planned.rules) }),
+      ...(retentionPlan === undefined ? {} : { rules: describeRetentionRules(retentionPlan.rules) }),
       stays: plan.decisions.length - forgetCount,
       goes: forgetCount,
-      ...(planned === undefined || stopped === undefined ? {} : { stopped: { ...stopped } }),
+      ...(retentionPlan === undefined || anomaly === undefined ? {} : { stopped: { ...anomaly } }),
       ...(current === undefined ? {} : { newest: current.upTo }),
     };
   }
@@ -117,16 +117,20 @@ export class RetentionService {
     task: OrderKind,
     { store, cluster, snapshot, until }: OrderTarget,
   ): Promise<OrderView> {
-    const opened = await this.boot.stores.open(store, 'read');
-    const about = {
-      folder: opened.ring.clusterIdOf(cluster),
+    const openedStore = await this.boot.stores.open(store, 'read');
+    const orderFields = {
+      folder: openedStore.ring.clusterIdOf(cluster),
       snapshot,
       requestedAt: new Date().toISOString(),
       ...(until === undefined ? {} : { until }),
     };
-    const signature = signOrder(this.boot.definitionKeys, { ...about, store: opened.store.id, task });
+    const signature = signOrder(this.boot.definitionKeys, {
+      ...orderFields,
+      store: openedStore.store.id,
+      task,
+    });
     const queue = requireQueue(this.queues.keeping, store);
-    const order = { cluster, ...about, signature };
+    const order = { cluster, ...orderFields, signature };
     const jobId = `${task}-${randomUUID()}`;
     await this.redisMonitor.runIfAvailable(() =>
       orRedisError(
@@ -135,8 +139,8 @@ export class RetentionService {
     );
     const job = await pollUntil(
       async () => {
-        const found = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
-        return found?.finishedOn !== undefined && found;
+        const existingJob = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
+        return existingJob?.finishedOn !== undefined && existingJob;
       },
       { intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS, onTimeout: () => undefined },
     );

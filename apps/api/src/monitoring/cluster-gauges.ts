@@ -16,7 +16,7 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
   let runningAssessment: Promise<Assessment> | undefined;
   const readAssessment = (): Promise<Assessment> =>
     (runningAssessment ??= assess().finally(() => (runningAssessment = undefined)));
-  const sample = (readValue: ReadValue) => async () => {
+  const createClusterSampler = (readValue: ReadValue) => async () => {
     const { clusters, list } = await readAssessment();
     return clusters.flatMap((cluster) => {
       const value = readValue(cluster, list);
@@ -32,36 +32,38 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
       listProblemSamples((await readAssessment()).list).map((labels) => ({ value: 1, labels })),
     ),
     metrics.backupAge.observe(
-      sample(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
+      createClusterSampler(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
     ),
     // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
-    metrics.backupRpo.observe(sample(({ backups, policy }) => backups && toSeconds(policy.rpoMs))),
+    metrics.backupRpo.observe(
+      createClusterSampler(({ backups, policy }) => backups && toSeconds(policy.rpoMs)),
+    ),
     metrics.objectiveMet.observe(
-      sample(
+      createClusterSampler(
         ({ name, backups, policy: { rpoMs } }, list) => backups && rpoMs && getRpoState(list, name) === 'ok',
       ),
     ),
-    metrics.backupWarning.observe(sample(({ policy }) => toSeconds(policy.warnAgeMs))),
+    metrics.backupWarning.observe(createClusterSampler(({ policy }) => toSeconds(policy.warnAgeMs))),
     metrics.clusterRestorable.observe(
-      sample(({ name, backups }, list) => backups?.latest && isRestorable(list, name)),
+      createClusterSampler(({ name, backups }, list) => backups?.latest && isRestorable(list, name)),
     ),
     metrics.changeLogLag.observe(
-      sample(({ follower }) => {
-        const since = [follower?.storedUntil, follower?.enabledAt]
+      createClusterSampler(({ follower }) => {
+        const sinceMs = [follower?.storedUntil, follower?.enabledAt]
           .filter((time) => time !== undefined)
           .sort()
           .at(-1);
-        return since === undefined ? undefined : Math.max(0, secondsSince(since));
+        return sinceMs === undefined ? undefined : Math.max(0, secondsSince(sinceMs));
       }),
     ),
-    metrics.changeLogLagLimit.observe(sample(({ follower }) => toSeconds(follower?.maxLagMs))),
+    metrics.changeLogLagLimit.observe(createClusterSampler(({ follower }) => toSeconds(follower?.maxLagMs))),
     metrics.snapshotMismatch.observe(async () =>
-      (await sample(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()).map(
-        ({ value, labels }) => ({
-          value,
-          labels: { cluster: labels.cluster },
-        }),
-      ),
+      (
+        await createClusterSampler(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()
+      ).map(({ value, labels }) => ({
+        value,
+        labels: { cluster: labels.cluster },
+      })),
     ),
   ];
   return () => {

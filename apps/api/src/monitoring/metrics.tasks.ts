@@ -27,7 +27,7 @@ export class MetricsTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { config, metrics } = this.boot;
-    const clustersWithSnapshots = () =>
+    const listClustersWithSnapshots = () =>
       this.clusterAccess
         .listLastKnown()
         .filter(
@@ -46,7 +46,9 @@ export class MetricsTasks extends BackgroundService {
       }),
       observeClusters(metrics, () => this.problems.assess(this.clusterAccess.listLastKnown())),
       observeRedis(metrics, this.redis, this.redisMonitor),
-      metrics.drillOverdue.observe(() => findOverdueDrills(config, clustersWithSnapshots(), this.runHistory)),
+      metrics.drillOverdue.observe(() =>
+        findOverdueDrills(config, listClustersWithSnapshots(), this.runHistory),
+      ),
     ];
   }
 }

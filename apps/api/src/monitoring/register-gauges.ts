@@ -64,18 +64,18 @@ export function observeMetrics(
     ]),
   ];
   const readQueueDepths = () => redisMonitor.runIfAvailable(() => queueDepths(redis, listQueueNames()));
-  const ends = [
+  const stopCallbacks = [
     metrics.clustersLeftOut.observe(() => {
       const knownClusters = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
       // A cluster that falls back to an older definition is still backed up.
-      const leftOut = registry
+      const unreadableClusterProblems = registry
         .problems()
         .filter(
           ({ kind, cluster }) =>
             kind === 'unreadable' && cluster !== undefined && !knownClusters.has(cluster),
         );
       return stores.names.map((name) => ({
-        value: leftOut.filter(({ store }) => store === name).length,
+        value: unreadableClusterProblems.filter(({ store }) => store === name).length,
         labels: { store: name },
       }));
     }),
@@ -121,7 +121,7 @@ export function observeMetrics(
     metrics.stagingLimit.observe(() => [{ value: staging.limits.totalBytes, labels: {} }]),
   ];
   return () => {
-    for (const end of ends) end();
+    for (const end of stopCallbacks) end();
   };
 }
 
@@ -188,10 +188,10 @@ function observeMaintenance(
           names.map(async (store) => {
             const lastRuns = await runs.readCached(store);
             return STORE_TASKS.flatMap((task) => {
-              const last = lastRuns?.[task];
-              return last === undefined
+              const lastRun = lastRuns?.[task];
+              return lastRun === undefined
                 ? []
-                : [{ value: Date.parse(last.finishedAt) / 1000, labels: { store, task } }];
+                : [{ value: Date.parse(lastRun.finishedAt) / 1000, labels: { store, task } }];
             });
           }),
         )

@@ -1,5 +1,5 @@
 import { type EventData } from '@etcd-kloset/jobs/internal';
-import { type Boot, type Rounds, keepRunning } from '@etcd-kloset/platform';
+import { type Boot, type Rounds, startBackgroundLoop } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { createIsReplicaCheck } from '../copies/copy-state.ts';
@@ -57,7 +57,7 @@ function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registr
   let reportedMessages = new Set<string>();
   let isDue = true;
   let readAt = 0;
-  const rounds = keepRunning({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
+  const rounds = startBackgroundLoop({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
     if (!isDue && performance.now() - readAt < READ_AGAIN_MS) return;
     isDue = false;
     readAt = performance.now();

@@ -9,8 +9,8 @@ import {
   recentArrivals,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
-import { timeOfId } from '@etcd-kloset/kloset';
-import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
+import { parseIdTime } from '@etcd-kloset/kloset';
+import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { findCurrentBackup } from '../backups/job-view.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
@@ -20,7 +20,7 @@ import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import {
   type ClusterSnapshots,
   countSnapshots,
-  olderIds,
+  listOlderIds,
   sumSizes,
   type StoreState,
 } from '../store-index/store-state.ts';
@@ -58,25 +58,28 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
   const { redis, storeIndex, coordinator } = context;
   const rounds = stores.names.flatMap((name) => {
     let failedAt = -Infinity;
-    const sizes = keepRunning({ name: `sizes of store ${name}`, log, everyMs: DAY_MS }, async (signal) => {
-      // The scan task below wakes this task.
-      if (!isMeasurementDue(storeIndex.get(name)!)) return;
-      try {
-        await measureUntilNewestIsComplete(boot, redis, storeIndex, name, signal);
-        await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
-      } catch (error) {
-        failedAt = performance.now();
-        throw error;
-      }
-    });
+    const sizes = startBackgroundLoop(
+      { name: `sizes of store ${name}`, log, everyMs: DAY_MS },
+      async (signal) => {
+        // The scan task below wakes this task.
+        if (!isMeasurementDue(storeIndex.get(name)!)) return;
+        try {
+          await measureUntilNewestIsComplete(boot, redis, storeIndex, name, signal);
+          await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
+        } catch (error) {
+          failedAt = performance.now();
+          throw error;
+        }
+      },
+    );
     let previousConfigurations: string | undefined;
-    const watcher = keepRunning(
+    const watcher = startBackgroundLoop(
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
-        const isOurs = await runScanRound(boot, context, name, signal);
+        const holdsLease = await runScanRound(boot, context, name, signal);
         const state = storeIndex.get(name)!;
         const isTried = performance.now() - failedAt < HOUR_MS;
-        if (isOurs && !isTried && isMeasurementDue(state)) sizes.wake();
+        if (holdsLease && !isTried && isMeasurementDue(state)) sizes.wake();
         const configurations = state.measures?.configurations;
         if (previousConfigurations !== undefined && previousConfigurations !== configurations)
           context.onConfigured();
@@ -111,12 +114,12 @@ export async function runScanRound(
   const { redis, storeIndex, indexRefresh, coordinator } = context;
   const { storeScan, storeListings } = config.api;
   // Every replica needs one full scan of its own.
-  const first =
+  const initialScan =
     storeIndex.get(name)!.scannedAt === undefined ? await storeIndex.scan(name, signal) : undefined;
   await indexRefresh.indexReportedSnapshots({ store: name });
   // The lease lasts a round and a half, so that another replica takes over in the second round.
-  const forMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
-  if (!(await coordinator.acquire(name, forMs))) {
+  const durationMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
+  if (!(await coordinator.acquire(name, durationMs))) {
     const replicaReport = await coordinator.readReport(name);
     if (replicaReport !== undefined) await storeIndex.adoptReplicaScan(name, replicaReport, signal);
     return false;
@@ -125,11 +128,11 @@ export async function runScanRound(
   // After an outage any cluster may have new snapshots, so everything is scanned.
   const wasUnavailable = storeIndex.get(name)!.error !== undefined;
   const now =
-    first ??
+    initialScan ??
     (await (wasUnavailable
       ? storeIndex.scan(name, signal)
       : storeIndex.scanDueClusters(name, maxFolders, signal)));
-  await coordinator.publish(now, forMs);
+  await coordinator.publish(now, durationMs);
   // Another replica may be able to reach the store.
   if (now.error !== undefined) await coordinator.release(name);
   await emitReachability(redis, now);
@@ -212,12 +215,12 @@ export async function emitFoundSnapshots(
     if (!isFirstLook && (await isUnfinished(await findCurrentBackup(redis, queue, now.name, cluster))))
       continue;
     if (!isFirstLook) {
-      const copied = await Promise.all(newSnapshots.map(({ id }) => isCopy(now.name, folder, id)));
+      const copyFlags = await Promise.all(newSnapshots.map(({ id }) => isCopy(now.name, folder, id)));
       await emitExternalSnapshots(
         redis,
         queue,
         now.name,
-        newSnapshots.filter((_, at) => !copied[at]),
+        newSnapshots.filter((_, at) => !copyFlags[at]),
       );
     }
     await orRedisError(redis.client.hset(markers, cluster, listRecentIds(indexedCluster).join(' ')));
@@ -230,9 +233,11 @@ const FIRST_SCAN = '';
 
 /** The snapshots that were not seen before, oldest first. @param knownIds the result of {@link listRecentIds} */
 function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly string[]): SnapshotView[] {
-  const [from = ''] = knownIds;
+  const [oldestId = ''] = knownIds;
   const seenIds = new Set(knownIds);
-  return snapshots.filter(({ id }) => id > from && !seenIds.has(id)).sort((a, b) => (a.id < b.id ? -1 : 1));
+  return snapshots
+    .filter(({ id }) => id > oldestId && !seenIds.has(id))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /**
@@ -241,10 +246,10 @@ function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly
  */
 function listRecentIds(indexedCluster: ClusterSnapshots): string[] {
   const ids = [...indexedCluster.newest.keys()];
-  const day = new Date(timeOfId(ids.at(-1)!).getTime() - LATE_MS);
+  const day = new Date(parseIdTime(ids.at(-1)!).getTime() - LATE_MS);
   const dayBegan = day.toISOString().toLowerCase().replaceAll(/[-:.]/g, '');
-  const from = olderIds(indexedCluster).length > 0 && ids[0]! > dayBegan ? ids[0]! : dayBegan;
-  return [from, ...ids.filter((id) => id > from)];
+  const startId = listOlderIds(indexedCluster).length > 0 && ids[0]! > dayBegan ? ids[0]! : dayBegan;
+  return [startId, ...ids.filter((id) => id > startId)];
 }
 
 async function emitExternalSnapshots(
@@ -276,11 +281,11 @@ async function listCommittedSince(
     redis.client.zrangebyscore(queue.toKey('completed'), since - 10 * 60_000, '+inf'),
   );
   const jobs = await Promise.all(ids.map((id) => queue.getJob(id)));
-  const committed = jobs.flatMap((job) => {
+  const committedBackups = jobs.flatMap((job) => {
     const result = backupResultSchema.safeParse(job?.returnvalue);
     return result.success ? [result.data.snapshot] : [];
   });
-  return new Set([...arrivals.map(({ snapshot }) => snapshot), ...committed]);
+  return new Set([...arrivals.map(({ snapshot }) => snapshot), ...committedBackups]);
 }
 
 /**
@@ -294,8 +299,8 @@ export async function emitLifecycleRuleWarning(
   if (rules === undefined) return;
   const { client, prefix } = redis;
   const now = rules.map(({ message }) => message).join('\n');
-  const before = await orRedisError(client.set(keys.schedule(prefix, `rules/${name}`), now, 'GET'));
-  if (rules.length === 0 || before === now) return;
+  const previousState = await orRedisError(client.set(keys.schedule(prefix, `rules/${name}`), now, 'GET'));
+  if (rules.length === 0 || previousState === now) return;
   await emitEvent(redis, 'store.endangered', {
     store: name,
     rules: rules.map(({ rule, does, afterDays, message }) => ({ rule, does, afterDays, message })),
@@ -307,8 +312,8 @@ async function emitReachability(redis: RedisHandle, { name, error }: StoreState)
   const { client, prefix } = redis;
   const now = error === undefined ? 'reachable' : 'unreachable';
   const key = keys.schedule(prefix, `store/${name}`);
-  const before = await orRedisError(client.set(key, now, 'GET'));
-  if (before === now || (before === null && error === undefined)) return;
+  const previousState = await orRedisError(client.set(key, now, 'GET'));
+  if (previousState === now || (previousState === null && error === undefined)) return;
   if (error === undefined) await emitEvent(redis, 'store.reachable', { store: name });
   else await emitEvent(redis, 'store.unreachable', { store: name, error });
 }

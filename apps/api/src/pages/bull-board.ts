@@ -5,7 +5,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { type Logger } from '@etcd-kloset/platform';
 import express, { type Express, type Router } from 'express';
 import { type RequestHandler } from 'express';
-import { PAGE, securityHeaders } from '../http/middleware.ts';
+import { PAGE, createSecurityHeadersMiddleware } from '../http/middleware.ts';
 import { type Queues } from '../queues/queues.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 
@@ -34,7 +34,7 @@ export function createBullBoardRouter(
   const board = serverAdapter.getRouter() as Express;
   board.disable('x-powered-by');
   const router = express.Router({ caseSensitive: true });
-  router.use(BASE, guard, securityHeaders(PAGE), (_request, _response, next) => {
+  router.use(BASE, guard, createSecurityHeadersMiddleware(PAGE), (_request, _response, next) => {
     // A reload of the configuration may have added or removed webhooks.
     dashboard.replaceQueues(listQueues(queues));
     redisMonitor.runIfAvailable(() => Promise.resolve()).then(() => next(), next);

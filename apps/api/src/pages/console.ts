@@ -4,7 +4,7 @@ import path from 'node:path';
 import express, { type Router } from 'express';
 import staticGzip from 'express-static-gzip';
 import { ApiError } from '../api-error.ts';
-import { securityHeaders } from '../http/middleware.ts';
+import { createSecurityHeadersMiddleware } from '../http/middleware.ts';
 
 /** Where `tools/build-services.ts` puts it, beside the service. */
 const CONSOLE_FOLDER = path.join(import.meta.dirname, 'console');
@@ -32,11 +32,15 @@ export function createConsoleRouter(folder = CONSOLE_FOLDER): Router {
   router.get('/', async (request, response, next) => {
     const page = await readIndexPage(folder);
     const nonce = randomBytes(16).toString('base64');
-    securityHeaders(buildContentSecurityPolicy(nonce))(request, response, (error?: unknown) => {
-      if (error === undefined) {
-        response.type('html').send(page.replace(/(?<=<meta name="csp-nonce" content=")[^"]*/, nonce));
-      } else next(error);
-    });
+    createSecurityHeadersMiddleware(buildContentSecurityPolicy(nonce))(
+      request,
+      response,
+      (error?: unknown) => {
+        if (error === undefined) {
+          response.type('html').send(page.replace(/(?<=<meta name="csp-nonce" content=")[^"]*/, nonce));
+        } else next(error);
+      },
+    );
   });
   router.use(
     '/console',

@@ -5,7 +5,7 @@ import { type Response } from 'express';
 import { toCallerView } from '../auth/caller-view.ts';
 import { openApiDocument, type OpenApiDocument } from '../contract/openapi.ts';
 import * as routes from '../contract/routes/service-info.ts';
-import { type Answer, Caller, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, okResponse, Operation } from '../http/operation.ts';
 
 @Controller()
 export class ServiceInfoController {
@@ -16,7 +16,7 @@ export class ServiceInfoController {
 
   @Operation(routes.readVersion)
   version(@Caller() caller: Principal): Answer<object> {
-    return ok({ service: 'etcd-kloset', version, key: toCallerView(caller) });
+    return okResponse({ service: 'etcd-kloset', version, key: toCallerView(caller) });
   }
 
   @Operation(routes.readLive)
@@ -37,7 +37,7 @@ export class ServiceInfoController {
 
   @Operation(routes.readOpenApi)
   readOpenApiDocument(): Answer<OpenApiDocument> {
-    return ok((this.#document ??= openApiDocument(version)));
+    return okResponse((this.#document ??= openApiDocument(version)));
   }
 }
 

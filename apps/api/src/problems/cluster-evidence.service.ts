@@ -1,9 +1,9 @@
 import {
   type ClusterEvidence,
-  followerToken,
+  buildFollowerToken,
   type MaintenanceEvidence,
   isAcknowledged,
-  massDeletionToken,
+  buildMassDeletionToken,
   type ProblemCode,
   type ProblemList,
   searchDataLoss,
@@ -14,7 +14,7 @@ import { acknowledge, type Cluster, clusterByName, readAcknowledgements } from '
 import {
   BOOT,
   type Boot,
-  effectiveRpoSeconds,
+  getEffectiveRpoSeconds,
   findScheduleWarning,
   haveDifferentTargets,
   type RegisteredCluster,
@@ -73,45 +73,49 @@ export class ClusterEvidenceService {
     ]);
     const state = this.storeIndex.get(store);
     const {
-      newest,
-      restorable,
+      newest: newestSnapshot,
+      restorable: restorableSnapshot,
       snapshots,
       incomplete = [],
       revoked = [],
       findings,
       silentFollower,
     } = findNewestClusterSnapshots(state, name);
-    const indexed = state && findIndexedCluster(state.contents, name);
-    const rpoSeconds = effectiveRpoSeconds(cluster);
+    const indexedCluster = state && findIndexedCluster(state.contents, name);
+    const rpoSeconds = getEffectiveRpoSeconds(cluster);
     const failure = runs?.failedBackups.get(name);
     const maintenance = toMaintenanceEvidence(runs, name);
     const { drill } = maintenance;
     const deletion = runs?.massDeletions.get(name);
     const deletions = deletion === undefined ? [] : [...(deletion.earlier ?? []), deletion];
     const tokens = [
-      ...deletions.map(massDeletionToken),
-      ...(silentFollower ? [followerToken(silentFollower)] : []),
+      ...deletions.map(buildMassDeletionToken),
+      ...(silentFollower ? [buildFollowerToken(silentFollower)] : []),
     ];
-    const acknowledged = await this.#readAcknowledged(cluster, tokens, previous);
-    const latest = newest && getSnapshotEvidence(newest);
-    const [key, open] = [`${store} ${name}`, () => this.#open(cluster)];
+    const acknowledgements = await this.#readAcknowledged(cluster, tokens, previous);
+    const latestEvidence = newestSnapshot && getSnapshotEvidence(newestSnapshot);
+    const [key, openCluster] = [`${store} ${name}`, () => this.#open(cluster)];
     const [hostFiles, loss] = await Promise.all([
-      latest?.needsHostFiles === true ? this.#hostFiles.read(key, latest.id, open) : { problem: undefined },
-      latest?.insteadOf === undefined ? { dataLoss: undefined } : this.#dataLosses.read(key, latest.id, open),
+      latestEvidence?.needsHostFiles === true
+        ? this.#hostFiles.read(key, latestEvidence.id, openCluster)
+        : { problem: undefined },
+      latestEvidence?.insteadOf === undefined
+        ? { dataLoss: undefined }
+        : this.#dataLosses.read(key, latestEvidence.id, openCluster),
     ]);
     const isFollowerUnknown =
       runs === undefined ||
       (followSeconds === undefined &&
-        (state?.measures === undefined || acknowledged === undefined) &&
+        (state?.measures === undefined || acknowledgements === undefined) &&
         previous?.problems.some(
           ({ acknowledgement, code, clusters }) =>
             acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
         ) === true);
     // A backup of a deleted BackupTarget can end after its successor was registered, and Redis can lose the record.
-    const foreign = [newest, restorable].find(
+    const otherTargetSnapshot = [newestSnapshot, restorableSnapshot].find(
       (view) => view && haveDifferentTargets(view.labels, cluster.labels),
     );
-    const takenAt = restorable && Date.parse(restorable.time);
+    const takenAt = restorableSnapshot && Date.parse(restorableSnapshot.time);
     return {
       name,
       store,
@@ -120,11 +124,12 @@ export class ClusterEvidenceService {
         warnAgeMs:
           rpoSeconds &&
           takenAt &&
-          computeRpoTimes(cluster, rpoSeconds, takenAt, indexed).atRiskFrom - takenAt,
+          computeRpoTimes(cluster, rpoSeconds, takenAt, indexedCluster).atRiskFrom - takenAt,
         warnDrillAgeMs:
-          newest && this.#findDrillAgeLimit(store, runs, drill === undefined ? record : undefined, now),
+          newestSnapshot &&
+          this.#findDrillAgeLimit(store, runs, drill === undefined ? record : undefined, now),
         registeredAt: record?.registeredAt ?? now.toISOString(),
-        inheritedSnapshot: [record?.inheritedSnapshot, foreign?.id]
+        inheritedSnapshot: [record?.inheritedSnapshot, otherTargetSnapshot?.id]
           .filter((id) => id !== undefined)
           .sort()
           .at(-1),
@@ -135,27 +140,27 @@ export class ClusterEvidenceService {
         snapshots === undefined || loss === undefined
           ? undefined
           : {
-              latest,
-              restorable: restorable && getSnapshotEvidence(restorable),
+              latest: latestEvidence,
+              restorable: restorableSnapshot && getSnapshotEvidence(restorableSnapshot),
               incomplete,
               revoked,
               dataLoss: loss.dataLoss,
             },
       lastFailure:
-        failure !== undefined && failure.at >= (newest?.time ?? '')
+        failure !== undefined && failure.at >= (newestSnapshot?.time ?? '')
           ? { ...failure.error, at: failure.at }
           : undefined,
       changeLog: findings?.changeLog,
       follower:
         followSeconds === undefined
-          ? acknowledged && silentFollower
+          ? acknowledgements && silentFollower
           : runs && {
               storedUntil: runs.followed.get(name)?.until,
               maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
               enabledAt: record?.continuousSince,
             },
-      massDeletions: acknowledged && deletions,
-      acknowledged,
+      massDeletions: acknowledgements && deletions,
+      acknowledged: acknowledgements,
       ...maintenance,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
       hostFilesProblem: hostFiles?.problem,
@@ -176,10 +181,10 @@ export class ClusterEvidenceService {
   /** Records which snapshot a name already has when a cluster is registered under it. That snapshot does not make the new cluster healthy. */
   async recordRegistration({ name, store }: Pick<RegisteredCluster, 'name' | 'store'>): Promise<void> {
     await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], STORE_TIMEOUT_MS);
-    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
+    const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     // A snapshot that is dated in the future would sort after all of the new cluster's own.
-    const isUsable = newest !== undefined && Date.parse(newest.time) <= Date.now();
-    await recordRegistration(this.redis, name, isUsable ? newest.id : undefined);
+    const isUsable = newestSnapshot !== undefined && Date.parse(newestSnapshot.time) <= Date.now();
+    await recordRegistration(this.redis, name, isUsable ? newestSnapshot.id : undefined);
   }
 
   /** Stores acknowledgements in the cluster's store. @throws StorageError */
@@ -196,10 +201,13 @@ export class ClusterEvidenceService {
   ): Promise<readonly string[] | undefined> {
     const { name, store } = cluster;
     const cachedAcknowledgements = this.#acknowledged.get(name);
-    const open = previous?.problems.filter(
+    const acknowledgedProblems = previous?.problems.filter(
       ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
     );
-    const tokens = [...newTokens, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
+    const tokens = [
+      ...newTokens,
+      ...(acknowledgedProblems?.map(({ acknowledgement }) => acknowledgement) ?? []),
+    ];
     const isWaiting = tokens.some(
       (token) => token !== undefined && !isAcknowledged(token, cachedAcknowledgements?.tokens),
     );

@@ -48,14 +48,14 @@ export class DeliveryLog {
 
   async status(webhook: string): Promise<DeliveryStatus> {
     const { lastSuccessAt, failedAt, reason } = await orRedisError(
-      this.#redis.client.hgetall(this.#key(webhook)),
+      this.#redis.client.hgetall(this.#buildKey(webhook)),
     );
     return { lastSuccessAt, error: reason ? { ...parseFailedReason(reason), at: failedAt! } : undefined };
   }
 
   /** Errors of Redis are not thrown, because the caller would then send a delivered message again. */
   #write(webhook: string, fields: Readonly<Record<string, string>>): void {
-    const key = this.#key(webhook);
+    const key = this.#buildKey(webhook);
     this.#redis.client
       .pipeline()
       .hset(key, fields)
@@ -64,7 +64,7 @@ export class DeliveryLog {
       .catch(() => undefined);
   }
 
-  #key(webhook: string): string {
+  #buildKey(webhook: string): string {
     return keys.webhookState(this.#redis.prefix, webhook, 'status');
   }
 }

@@ -75,9 +75,9 @@ export class InstallationEvidenceService {
     now: Date,
   ): Promise<StoreEvidence> {
     const { stores, registry } = this.boot;
-    const [probe, inRedis, runs] = await Promise.all([
+    const [probe, redisEvidence, runs] = await Promise.all([
       stores.health(name),
-      this.#unlessRedisFails(() => this.#readStoreQueues(name, maxWaitMs)),
+      this.#tryReadFromRedis(() => this.#readStoreQueues(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
     const { error, endangeredBy, measures, contents, scannedAt } = this.storeIndex.get(name)!;
@@ -87,9 +87,9 @@ export class InstallationEvidenceService {
     const comparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
     return {
       name,
-      error: probe.error ?? error ?? inRedis?.rejectedWrite,
-      full: inRedis?.full,
-      unservedQueues: inRedis?.unservedQueues,
+      error: probe.error ?? error ?? redisEvidence?.rejectedWrite,
+      full: redisEvidence?.full,
+      unservedQueues: redisEvidence?.unservedQueues,
       harmfulRules: endangeredBy?.map(({ message }) => message),
       locks: Object.entries(measures?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
         const cluster = contents.get(folder)?.cluster;
@@ -113,15 +113,15 @@ export class InstallationEvidenceService {
         [...contents.values()]
           .filter(({ cluster }) => registered.get(cluster) !== name)
           .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(runs, cluster) })),
-      failedTasks: [...this.#listFailedTasks(name, runs, now), ...(inRedis?.failedTasks ?? [])],
+      failedTasks: [...this.#listFailedTasks(name, runs, now), ...(redisEvidence?.failedTasks ?? [])],
       copies: comparisons.map(({ from, late, failed }) => ({
         from,
         late: [...new Set(late.map(({ cluster }) => cluster))],
         failed,
       })),
       undecided: [
-        ...(inRedis === undefined ? IN_REDIS : []),
-        ...(inRedis?.awaitsWorkers !== false || !hasRuns ? (['maintenance.failed'] as const) : []),
+        ...(redisEvidence === undefined ? IN_REDIS : []),
+        ...(redisEvidence?.awaitsWorkers !== false || !hasRuns ? (['maintenance.failed'] as const) : []),
         ...(registered === undefined ? (['cluster.left-out'] as const) : []),
         ...(!areOthersKnown || runs.check === undefined ? (['store.damaged'] as const) : []),
         ...(!areOthersKnown || runs.prune === undefined ? (['retention.stopped'] as const) : []),
@@ -136,7 +136,7 @@ export class InstallationEvidenceService {
   async readServices(maxWaitMs: number, now: Date): Promise<ServiceEvidence> {
     const { redis, boot } = this;
     const deliveries = new DeliveryLog(redis);
-    const inRedis = await this.#unlessRedisFails(async (): Promise<ServiceEvidence> => {
+    const redisEvidence = await this.#tryReadFromRedis(async (): Promise<ServiceEvidence> => {
       const { items, hasReporter } = await readReports(redis, now);
       const statuses = await Promise.all(
         boot.config.webhooks.map(async ({ name }) => ({ name, ...(await deliveries.status(name)) })),
@@ -156,7 +156,7 @@ export class InstallationEvidenceService {
         ],
       };
     });
-    return { undecided: IN_REDIS, ...inRedis, configurationError: boot.live.rejection };
+    return { undecided: IN_REDIS, ...redisEvidence, configurationError: boot.live.rejection };
   }
 
   async #readStoreQueues(store: string, maxWaitMs: number) {
@@ -166,9 +166,9 @@ export class InstallationEvidenceService {
     const otherQueues = [maintenanceQueue(store), drillsQueue(store), copiesQueue({ store, kind })];
     const failures = await findRetriedFailures(redis, backupQueues);
     const drill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
-    const unserved = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
+    const unservedQueues = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
     // Workers that start together with the API find jobs that are long overdue.
-    const awaitsWorkers = unserved.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
+    const awaitsWorkers = unservedQueues.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
     return {
       awaitsWorkers,
       full: (await new FullStores(redis).get(store))?.error,
@@ -176,7 +176,7 @@ export class InstallationEvidenceService {
       unservedQueues: await findUnservedQueues(redis, backupQueues, maxWaitMs),
       failedTasks: [
         ...(drill === undefined ? [] : [{ task: 'drill', ...drill }]),
-        ...(awaitsWorkers ? [] : unserved).map((queue) => ({
+        ...(awaitsWorkers ? [] : unservedQueues).map((queue) => ({
           task: `work in the queue ${queue}`,
           message: 'No worker takes its jobs.',
           advice: 'Start a worker for that queue.',
@@ -201,7 +201,7 @@ export class InstallationEvidenceService {
     });
   }
 
-  async #unlessRedisFails<Result>(readValue: () => Promise<Result>): Promise<Result | undefined> {
+  async #tryReadFromRedis<Result>(readValue: () => Promise<Result>): Promise<Result | undefined> {
     try {
       return await this.redisMonitor.runIfAvailable(readValue);
     } catch (error) {

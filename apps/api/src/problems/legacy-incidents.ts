@@ -56,9 +56,9 @@ export async function adoptLegacyIncidents(
 }
 
 function isSameProblem(alert: string, { data: { code, store, clusters } }: NotifiedIncident): boolean {
-  const [type = '', alertStore, ...rest] = alert.split('/');
+  const [type = '', alertStore, ...remainingParts] = alert.split('/');
   const isAboutStore = type.startsWith('store.') || type.startsWith('copy.');
-  const isInPlace = isAboutStore ? alertStore === store : clusters.includes(rest.join('/'));
+  const isInPlace = isAboutStore ? alertStore === store : clusters.includes(remainingParts.join('/'));
   return isInPlace && PROBLEM_KINDS[code as ProblemCode].events.includes(type);
 }
 

@@ -1,6 +1,6 @@
 import { rename } from 'node:fs/promises';
 import { keys } from '@etcd-kloset/jobs/internal';
-import { createMasterBundle, createStore, ownerRing } from '@etcd-kloset/kloset';
+import { createMasterBundle, createStore, createOwnerRing } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { temporaryFolder } from '@etcd-kloset/testing';
 import { NotifierElection } from './notifier-election.ts';
@@ -42,7 +42,7 @@ describe('two replicas', () => {
     storeFolder = `${folder}/${crypto.randomUUID()}`;
     values = new Map<string, string>();
     isRedisFull = false;
-    const ring = ownerRing(createMasterBundle());
+    const ring = createOwnerRing(createMasterBundle());
     const store = await createStore(await openStorage(storeFolder, { create: true }), ring.store, []);
     // Without a settling time, the second replica does not wait for the first, as if that one were slow.
     const boot = {

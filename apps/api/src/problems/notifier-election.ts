@@ -146,7 +146,7 @@ export class NotifierElection {
 
   /** @param update returns undefined to keep the lease */
   async #updateStoreLease(update: (lease: StoreLease) => StoreLease | undefined): Promise<void> {
-    const updating = async (): Promise<void> => {
+    const updateLease = async (): Promise<void> => {
       try {
         const folder = await openSharedFolder(this.#boot);
         if (folder === undefined) return;
@@ -156,7 +156,7 @@ export class NotifierElection {
         this.#boot.log.debug('The lease of the notifier could not be updated in the store.', { error });
       }
     };
-    await withTimeoutOr(updating(), STORE_TIMEOUT_MS, () => undefined);
+    await withTimeoutOr(updateLease(), STORE_TIMEOUT_MS, () => undefined);
   }
 }
 

@@ -14,17 +14,19 @@ export async function emitProblemEvents(
   const [rpoKey, lagKey] = [keys.schedule(prefix, 'objectives'), keys.schedule(prefix, 'followed-behind')];
   const readHash = async (key: string) => new Map(Object.entries(await orRedisError(client.hgetall(key))));
   const [phases, lags] = [await readHash(rpoKey), await readHash(lagKey)];
-  const byCluster = Map.groupBy(list.problems, (problem) => problem.clusters[0]);
+  const problemsByCluster = Map.groupBy(list.problems, (problem) => problem.clusters[0]);
   for (const cluster of clusters) {
     const { name } = cluster;
-    const problems = byCluster.get(name) ?? [];
+    const problems = problemsByCluster.get(name) ?? [];
     const updates = [
       [rpoKey, phases.get(name), await emitRpoEvent(redis, cluster, problems, phases.get(name), list.time)],
       [lagKey, lags.get(name), await emitLagEvent(redis, cluster, problems, lags.get(name), list.time)],
     ] as const;
-    for (const [key, before, after] of updates)
-      if (after !== before)
-        await orRedisError(after === undefined ? client.hdel(key, name) : client.hset(key, name, after));
+    for (const [key, previousProblem, currentProblem] of updates)
+      if (currentProblem !== previousProblem)
+        await orRedisError(
+          currentProblem === undefined ? client.hdel(key, name) : client.hset(key, name, currentProblem),
+        );
   }
 }
 
@@ -77,19 +79,19 @@ async function emitLagEvent(
 ): Promise<string | undefined> {
   if (follower === undefined)
     return undecided?.includes('change-log.lagging') === true ? reportedState : undefined;
-  const { storedUntil: until, enabledAt = now } = follower;
+  const { storedUntil, enabledAt = now } = follower;
   if (problems.some(({ code }) => code === 'change-log.lagging')) {
     if (reportedState !== undefined) return reportedState;
-    const since = Math.max(Date.parse(until ?? enabledAt), Date.parse(enabledAt));
-    const data = { cluster: name, store, behindMs: Date.parse(now) - since, until };
-    await emitOnce(redis, 'cluster.behind', data, { id: `${store}/${name}/behind/${since}` });
-    return String(since);
+    const sinceMs = Math.max(Date.parse(storedUntil ?? enabledAt), Date.parse(enabledAt));
+    const data = { cluster: name, store, behindMs: Date.parse(now) - sinceMs, until: storedUntil };
+    await emitOnce(redis, 'cluster.behind', data, { id: `${store}/${name}/behind/${sinceMs}` });
+    return String(sinceMs);
   }
-  if (reportedState === undefined || until === undefined) return reportedState;
+  if (reportedState === undefined || storedUntil === undefined) return reportedState;
   await emitOnce(
     redis,
     'cluster.caught-up',
-    { cluster: name, store, until },
+    { cluster: name, store, until: storedUntil },
     { id: `${store}/${name}/caught-up/${reportedState}` },
   );
   return undefined;

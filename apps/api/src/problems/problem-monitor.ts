@@ -5,7 +5,7 @@ import {
   type Background,
   type Boot,
   createSecretPathRedactor,
-  keepRunning,
+  startBackgroundLoop,
   listChannelSettings,
   type Rounds,
 } from '@etcd-kloset/platform';
@@ -55,7 +55,7 @@ export class ProblemMonitor {
   run(source: MonitorSource): Rounds {
     const { log, config } = this.#boot;
     const everyMs = Math.min(config.api.storeScan, MAX_ROUND_INTERVAL_MS);
-    const rounds = keepRunning({ name: 'problems', log, everyMs }, (signal) =>
+    const rounds = startBackgroundLoop({ name: 'problems', log, everyMs }, (signal) =>
       this.#runRound(source, signal),
     );
     return {
@@ -70,11 +70,11 @@ export class ProblemMonitor {
   async #runRound(source: MonitorSource, signal: AbortSignal): Promise<void> {
     const { config, stores, fastRedis } = this.#boot;
     const redis = await unlessAborted(this.#election.elect(), signal);
-    const derived = await unlessAborted(source.derive(redis, this.state.current?.list), signal);
-    const addresses = await listNotifiedAddresses(stores, derived.list.problems);
+    const derivedRound = await unlessAborted(source.derive(redis, this.state.current?.list), signal);
+    const addresses = await listNotifiedAddresses(stores, derivedRound.list.problems);
     const round: Round = {
-      labels: derived.labels,
-      list: createSecretPathRedactor(config).hide(derived.list),
+      labels: derivedRound.labels,
+      list: createSecretPathRedactor(config).hide(derivedRound.list),
       channels: listChannelSettings(config),
       findStoreAddress: (store) => addresses.get(store),
     };
@@ -83,11 +83,11 @@ export class ProblemMonitor {
       !this.#election.isLeader ||
       (isRedisUsable && !(await adoptLegacyIncidents(fastRedis, this.state, round)))
     ) {
-      this.state.keepList(derived.list);
+      this.state.keepList(derivedRound.list);
       return;
     }
     await this.#notifier.notify(round, signal);
-    if (isRedisUsable) await source.afterRound?.(derived.list);
+    if (isRedisUsable) await source.afterRound?.(derivedRound.list);
   }
 }
 

@@ -12,7 +12,7 @@ import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/open-problems.ts';
-import { type Answer, Caller, Input, noContent, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, Input, noContentResponse, okResponse, Operation } from '../http/operation.ts';
 import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
@@ -53,7 +53,7 @@ export class ProblemsController {
       this.boot.stores,
       hasRole(caller, 'operator') ? page.items : [],
     );
-    return ok({
+    return okResponse({
       ...page,
       items: page.items.map((problem) => describeProblem(problem, addresses.get(problem.store ?? ''))),
     });
@@ -78,7 +78,7 @@ export class ProblemsController {
       });
     await this.clusterEvidence.acknowledge(cluster, tokens);
     this.problems.wake();
-    return noContent();
+    return noContentResponse();
   }
 
   @Operation(routes.reportProblems)
@@ -96,7 +96,7 @@ export class ProblemsController {
         caller.clusters === undefined || visibleClusters.has(item.cluster ?? '') ? item.cluster : undefined,
     }));
     await this.redisMonitor.runIfAvailable(() => saveReport(this.redis, `key ${source}`, items));
-    return noContent();
+    return noContentResponse();
   }
 }
 

@@ -83,32 +83,35 @@ export class ProblemsService extends BackgroundService {
     const { config, stores } = this.boot;
     const unreadStores = this.installationEvidence.listUnreadStores();
     const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
-    const registered = clusters ?? [];
+    const registeredClusters = clusters ?? [];
     const listStoresByCluster = (store: string) =>
       unreadStores.includes(store)
         ? undefined
         : clusters && new Map(clusters.map((each) => [each.name, each.store]));
     const maxWaitMs = Math.max(computeSettleMs(config), MIN_WORKER_WAIT_MS);
     if (redis.redisError === undefined)
-      await recordFirstSightings(this.redis, registered, new Date()).catch(ignoreRedisError);
-    const [services, , ...probed] = await Promise.all([
+      await recordFirstSightings(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
+    const [services, , ...probeResults] = await Promise.all([
       this.installationEvidence.readServices(maxWaitMs, new Date()),
       this.indexRefresh.indexReportedSnapshots({}),
       ...stores.names.map((name) =>
         this.installationEvidence.readStore(name, listStoresByCluster(name), maxWaitMs, new Date()),
       ),
     ]);
-    const storeEvidence = probed.map((store) => ({
+    const storeEvidence = probeResults.map((store) => ({
       ...store,
       hasUnknownClusters: clusters === undefined || unreadStores.includes(store.name),
     }));
     this.#installation = { stores: storeEvidence, services: { ...services, redisError: redis.redisError } };
     const installation = { stores: storeEvidence, services: { ...services, ...redis } };
-    let assessment = await this.#derive(registered, installation, previous, new Date());
+    let assessment = await this.#derive(registeredClusters, installation, previous, new Date());
     if (await this.#rescanLateClusters(assessment.list, previous, installation))
-      assessment = await this.#derive(registered, installation, previous, new Date());
+      assessment = await this.#derive(registeredClusters, installation, previous, new Date());
     this.#lastClusters = assessment.clusters;
-    return { list: assessment.list, labels: new Map(registered.map(({ name, labels }) => [name, labels])) };
+    return {
+      list: assessment.list,
+      labels: new Map(registeredClusters.map(({ name, labels }) => [name, labels])),
+    };
   }
 
   async #derive(
@@ -131,10 +134,10 @@ export class ProblemsService extends BackgroundService {
     { stores }: Pick<Evidence, 'stores'>,
   ): Promise<boolean> {
     const knownProblems = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
-    const available = new Set(stores.flatMap(({ name, error }) => (error === undefined ? name : [])));
+    const availableStores = new Set(stores.flatMap(({ name, error }) => (error === undefined ? name : [])));
     const newRpoProblems = problems.filter(
       ({ id, code, store = '' }) =>
-        id.startsWith('backup.rpo/') && !knownProblems.has(`${code} ${id}`) && available.has(store),
+        id.startsWith('backup.rpo/') && !knownProblems.has(`${code} ${id}`) && availableStores.has(store),
     );
     const scans = mapConcurrently(newRpoProblems, SCANS_AT_ONCE, ({ store, clusters }) =>
       this.storeIndex.scanCluster(store!, clusters[0]!),

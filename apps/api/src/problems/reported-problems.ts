@@ -34,8 +34,9 @@ export async function readReports(
   const reports = Object.entries(await orRedisError(client.hgetall(key))).map(
     ([source, text]) => [source, JSON.parse(text) as Report] as const,
   );
-  const expired = reports.filter(([, { expiresAt }]) => expiresAt < +now);
-  if (expired.length > 0) await orRedisError(client.hdel(key, ...expired.map(([source]) => source)));
+  const expiredReports = reports.filter(([, { expiresAt }]) => expiresAt < +now);
+  if (expiredReports.length > 0)
+    await orRedisError(client.hdel(key, ...expiredReports.map(([source]) => source)));
   return {
     items: reports.flatMap(([, { expiresAt, items }]) => (expiresAt < +now ? [] : items)),
     hasReporter: reports.some(([source]) => !source.startsWith(FROM_EVENT)),

@@ -121,10 +121,10 @@ export function listenForFinishedJobs(
   events.on('failed', ({ jobId }) => onEnd(jobId, 'failed'));
   events.on('error', (error) => log.debug('A queue event listener lost its connection to Redis.', { error }));
   return async () => {
-    const closed = events.close();
+    const closePromise = events.close();
     // The listener waits in a blocking command that only a disconnect ends.
     connection.disconnect();
-    await closed;
+    await closePromise;
   };
 }
 

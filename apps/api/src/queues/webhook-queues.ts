@@ -30,7 +30,7 @@ export function openWebhookQueues(
   options: OpenQueueOptions,
 ): WebhookQueues {
   const openQueues = new Map<string, WebhookJobQueue>();
-  const shared = openQueue(redis, WEBHOOKS_QUEUE, options);
+  const sharedQueue = openQueue(redis, WEBHOOKS_QUEUE, options);
   const getOrOpenQueue = (webhook: string): WebhookJobQueue => {
     const queue = openQueues.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
     openQueues.set(webhook, queue);
@@ -38,17 +38,17 @@ export function openWebhookQueues(
   };
   return {
     of: getOrOpenQueue,
-    shared,
+    shared: sharedQueue,
     get configured() {
-      return [shared, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
+      return [sharedQueue, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
     },
     async all() {
       const knownWebhooks = await orRedisError(redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'));
       const names = new Set([...config.webhooks.map(({ name }) => name), ...knownWebhooks]);
-      return [shared, ...Array.from(names, getOrOpenQueue)];
+      return [sharedQueue, ...Array.from(names, getOrOpenQueue)];
     },
     async close() {
-      await Promise.all([shared, ...openQueues.values()].map((queue) => queue.close()));
+      await Promise.all([sharedQueue, ...openQueues.values()].map((queue) => queue.close()));
     },
   };
 }

@@ -3,7 +3,7 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/recovery.ts';
 import type { LookCommandsView, RecoveryView } from '../contract/routes/recovery.ts';
-import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { RecoveryService } from './recovery.service.ts';
 
 @Controller()
@@ -15,7 +15,7 @@ export class RecoveryController {
     @Input() { params, query }: InputOf<typeof routes.readRecovery>,
     @Caller() caller: Principal,
   ): Promise<Answer<RecoveryView>> {
-    return ok(await this.recovery.planRecovery(caller, params.snapshot, query));
+    return okResponse(await this.recovery.planRecovery(caller, params.snapshot, query));
   }
 
   @Operation(routes.readLookCommands)
@@ -23,6 +23,6 @@ export class RecoveryController {
     @Input() { params, query }: InputOf<typeof routes.readLookCommands>,
     @Caller() caller: Principal,
   ): Promise<Answer<LookCommandsView>> {
-    return ok(await this.recovery.listInspectionCommands(caller, params.snapshot, query));
+    return okResponse(await this.recovery.listInspectionCommands(caller, params.snapshot, query));
   }
 }

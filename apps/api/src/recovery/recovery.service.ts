@@ -142,14 +142,14 @@ export class RecoveryService {
       return query;
     const { cluster, store } = await this.finder.find(caller, LATEST, query);
     const { ranges } = await this.restorePoints.readCatalog({ cluster, store });
-    const current = ranges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
-    const oldest = current[0]?.snapshots[0];
-    if (oldest === undefined) return query;
-    const isTooEarly = beforeTime !== 'now' && beforeTime < new Date(oldest.time);
+    const currentRanges = ranges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
+    const oldestSnapshot = currentRanges[0]?.snapshots[0];
+    if (oldestSnapshot === undefined) return query;
+    const isTooEarly = beforeTime !== 'now' && beforeTime < new Date(oldestSnapshot.time);
     return {
       ...query,
-      revision: current.at(-1)!.to,
-      ...(isTooEarly && { before: oldest.id, beforeTime: undefined }),
+      revision: currentRanges.at(-1)!.to,
+      ...(isTooEarly && { before: oldestSnapshot.id, beforeTime: undefined }),
     };
   }
 }

@@ -40,11 +40,11 @@ export async function refuseFailedRequests(
   reportedIds: Set<string>,
 ): Promise<void> {
   const since = Date.now() - LOOK_BACK_MS;
-  const failed = new Set(
+  const failedJobIds = new Set(
     await orRedisError(redis.client.zrangebyscore(queue.toKey('failed'), since, '+inf')),
   );
-  for (const id of reportedIds) if (!failed.has(id)) reportedIds.delete(id);
-  for (const id of failed) {
+  for (const id of reportedIds) if (!failedJobIds.has(id)) reportedIds.delete(id);
+  for (const id of failedJobIds) {
     if (reportedIds.has(id)) continue;
     const job = await orRedisError(queue.getJob(id));
     if (job !== undefined)

@@ -10,7 +10,7 @@ import { type Job, type Worker } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
 import { type Queues, startWorker } from '../queues/queues.ts';
-import { legacyDueTime, startScheduledBackup } from '../schedules/start-due-backups.ts';
+import { getLegacyDueTime, startScheduledBackup } from '../schedules/start-due-backups.ts';
 import { refuseRequest } from './refuse-request.ts';
 
 /** Starts the worker that turns jobs of the `requests` queue into backups. */
@@ -43,7 +43,7 @@ async function processRequest(
 ): Promise<Outcome> {
   const request = job.data;
   // Only an older API version queues scheduled jobs here. Current schedules are handled by `keepTime`.
-  const dueTime = legacyDueTime(job);
+  const dueTime = getLegacyDueTime(job);
   const cluster = await boot.registry.get(request.cluster);
   const queue = cluster === undefined ? undefined : queues.backups.get(cluster.store);
   if (cluster === undefined || queue === undefined) {

@@ -1,4 +1,4 @@
-import { keepRunning } from '@etcd-kloset/platform';
+import { startBackgroundLoop } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
@@ -18,7 +18,7 @@ export class RequestTasks extends BackgroundService {
     const reportedIds = new Set<string>();
     return [
       this.drainOnStop(openRequestWorker(this.boot, redis, this.backgroundQueues)),
-      keepRunning({ name: 'failed requests', log, everyMs: FAILED_REQUESTS_MS }, (signal) =>
+      startBackgroundLoop({ name: 'failed requests', log, everyMs: FAILED_REQUESTS_MS }, (signal) =>
         unlessAborted(refuseFailedRequests(redis, this.backgroundQueues.requests, reportedIds), signal),
       ),
     ];

@@ -1,6 +1,6 @@
 import { CronExpressionParser } from 'cron-parser';
 import fc from 'fast-check';
-import { lastDueTime, nextDueTimes } from './due-times.ts';
+import { findLastDueTime, listNextDueTimes } from './due-times.ts';
 import { findDueTimes } from './start-due-backups.ts';
 
 const MINUTE_MS = 60_000;
@@ -107,9 +107,9 @@ describe('due times', () => {
           const from = first + at;
           const next = due.filter((time) => time > from).slice(0, 5);
           const known = next.filter((time) => time < end);
-          expect(nextDueTimes(schedule, new Date(from), known.length).map(Number)).toEqual(known);
+          expect(listNextDueTimes(schedule, new Date(from), known.length).map(Number)).toEqual(known);
           const last = due.findLast((time) => time <= from);
-          if (last !== undefined) expect(Number(lastDueTime(schedule, new Date(from)))).toBe(last);
+          if (last !== undefined) expect(Number(findLastDueTime(schedule, new Date(from)))).toBe(last);
 
           // After an outage: one backup for all missed times, and one that is due now.
           const since = due.filter((time) => time >= from - distance && time <= from);
@@ -139,8 +139,8 @@ describe('due times', () => {
     const currentDate = new Date('2026-03-27T12:00Z');
     const days = CronExpressionParser.parse(cron, { currentDate, tz: 'UTC' }).take(12);
     const schedule = { cron, timeZone: 'UTC' };
-    expect(nextDueTimes(schedule, currentDate, 12)).toEqual(days.map((day) => day.toDate()));
-    expect(lastDueTime(schedule, days.at(-1)!.toDate())).toEqual(days.at(-1)!.toDate());
+    expect(listNextDueTimes(schedule, currentDate, 12)).toEqual(days.map((day) => day.toDate()));
+    expect(findLastDueTime(schedule, days.at(-1)!.toDate())).toEqual(days.at(-1)!.toDate());
   });
 
   it.each([
@@ -151,13 +151,13 @@ describe('due times', () => {
     // No day matches both fields.
     ['0 3 30 2 */7', ['02-07', '02-14', '02-21']],
   ])('must match both day fields if one starts with an asterisk: %s', (cron, days) => {
-    const next = nextDueTimes({ cron, timeZone: 'UTC' }, new Date('2026-12-01T00:00Z'), 3);
+    const next = listNextDueTimes({ cron, timeZone: 'UTC' }, new Date('2026-12-01T00:00Z'), 3);
     expect(next.map((time) => time.toISOString().slice(5, 10))).toEqual(days);
   });
 
   it('still occur on a day when all or half of their hour is skipped', () => {
     const on = (schedule: { cron: string; timeZone: string }, day: string): string[] =>
-      nextDueTimes(schedule, new Date(day), 3).map((time) => time.toISOString().slice(5, 16));
+      listNextDueTimes(schedule, new Date(day), 3).map((time) => time.toISOString().slice(5, 16));
     expect(on({ cron: '15 2 * * *', timeZone: 'Australia/Lord_Howe' }, '2026-10-02T12:00Z')).toEqual([
       '10-02T15:45',
       '10-03T15:45',

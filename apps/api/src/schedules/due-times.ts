@@ -20,13 +20,13 @@ const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
 /** The next times after `from`, without jitter. */
-export function nextDueTimes(schedule: Times, from: Date, count: number): Date[] {
+export function listNextDueTimes(schedule: Times, from: Date, count: number): Date[] {
   const times = iterateDueTimes(schedule, from.getTime() + 1, 1);
   return Array.from({ length: count }, () => new Date(times.next().value!));
 }
 
 /** The last due time at or before `until`. */
-export function lastDueTime(schedule: Times, until: Date): Date {
+export function findLastDueTime(schedule: Times, until: Date): Date {
   return new Date(iterateDueTimes(schedule, until.getTime(), -1).next().value!);
 }
 
@@ -40,14 +40,14 @@ function* iterateDueTimes(
   step: 1 | -1,
 ): Generator<number, undefined> {
   const rule = parseCronRule(cron);
-  const today = Math.floor((from + utcOffsetAt(from, timeZone)) / DAY_MS) * DAY_MS;
+  const today = Math.floor((from + getUtcOffset(from, timeZone)) / DAY_MS) * DAY_MS;
   let upcomingTimes: number[] = [];
   // Start a day early, because a clock change can shift a time into the next day.
   for (let day = today - step * DAY_MS; ; day += step * DAY_MS) {
     const isDue = rule.isOn(new Date(day));
     if (!isDue && upcomingTimes.length === 0) continue;
     // No time zone changes its offset twice within three days.
-    const offsets = [utcOffsetAt(day - DAY_MS, timeZone), utcOffsetAt(day + 2 * DAY_MS, timeZone)] as const;
+    const offsets = [getUtcOffset(day - DAY_MS, timeZone), getUtcOffset(day + 2 * DAY_MS, timeZone)] as const;
     if (upcomingTimes.length === 0 && offsets[0] === offsets[1]) {
       for (const time of step === 1 ? rule.times : rule.times.toReversed())
         if (step * (day + time - offsets[0] - from) >= 0) yield day + time - offsets[0];
@@ -63,8 +63,11 @@ function* iterateDueTimes(
     const isNext = (time: number): boolean =>
       step === 1 ? time < day + DAY_MS - Math.max(...offsets) : time >= day - Math.min(...offsets);
     const firstLaterIndex = upcomingTimes.findIndex((time) => !isNext(time));
-    const next = upcomingTimes.splice(0, firstLaterIndex === -1 ? upcomingTimes.length : firstLaterIndex);
-    yield* next;
+    const nextTimes = upcomingTimes.splice(
+      0,
+      firstLaterIndex === -1 ? upcomingTimes.length : firstLaterIndex,
+    );
+    yield* nextTimes;
   }
 }
 
@@ -80,7 +83,7 @@ function localTimeToInstants(
 ): number[] {
   if (before === after) return [clock - before];
   const instants = [clock - before, clock - after].filter(
-    (time) => time + utcOffsetAt(time, timeZone) === clock,
+    (time) => time + getUtcOffset(time, timeZone) === clock,
   );
   if (instants.length === 0) return [clock - before];
   return goesOn ? instants : instants.slice(0, 1);
@@ -155,7 +158,7 @@ function createDayMatcher(
 const clocks = new LRUCache<string, Intl.DateTimeFormat>({ max: 500 });
 
 /** The UTC offset of a time zone at an instant, in milliseconds. */
-function utcOffsetAt(time: number, timeZone: string): number {
+function getUtcOffset(time: number, timeZone: string): number {
   const clock =
     clocks.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
   clocks.set(timeZone, clock);
@@ -169,7 +172,7 @@ function utcOffsetAt(time: number, timeZone: string): number {
  * The delay of a cluster's scheduled backups. It is spread evenly over the jitter and constant per cluster,
  * so the interval between backups stays exact.
  */
-export function jitterDelayMs(
+export function computeJitterDelayMs(
   { name, store }: Pick<ClusterDefinition, 'name' | 'store'>,
   { jitterSeconds }: Pick<ClusterSchedule, 'jitterSeconds'>,
 ): number {
@@ -183,13 +186,13 @@ const RUNS_SHOWN = 5;
 export function describeSchedule(cluster: RegisteredCluster, now: Date): ScheduleView | undefined {
   const { name, store, schedule } = cluster;
   if (schedule === undefined) return undefined;
-  const delayMs = jitterDelayMs(cluster, schedule);
+  const delayMs = computeJitterDelayMs(cluster, schedule);
   return {
     cluster: name,
     store,
     ...schedule,
     delayMs,
-    nextRuns: nextRuns(cluster, now, RUNS_SHOWN).map((time) => time.toISOString()),
+    nextRuns: listNextRuns(cluster, now, RUNS_SHOWN).map((time) => time.toISOString()),
   };
 }
 
@@ -197,11 +200,11 @@ export function describeSchedule(cluster: RegisteredCluster, now: Date): Schedul
  * The start times of the next backups, including jitter. The first can belong to a due time that has already
  * passed.
  */
-export function nextRuns(cluster: RegisteredCluster, now: Date, count: number): Date[] {
+export function listNextRuns(cluster: RegisteredCluster, now: Date, count: number): Date[] {
   const { schedule } = cluster;
   if (schedule === undefined || schedule.paused) return [];
-  const delayMs = jitterDelayMs(cluster, schedule);
-  return nextDueTimes(schedule, new Date(now.getTime() - delayMs), count).map(
+  const delayMs = computeJitterDelayMs(cluster, schedule);
+  return listNextDueTimes(schedule, new Date(now.getTime() - delayMs), count).map(
     (dueTime) => new Date(dueTime.getTime() + delayMs),
   );
 }

@@ -1,6 +1,6 @@
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { type ClusterSnapshots } from '../store-index/store-state.ts';
-import { nextRuns } from './due-times.ts';
+import { listNextRuns } from './due-times.ts';
 
 const LAG_INTERVALS = 5;
 const MIN_LAG_SECONDS = 5 * 60;
@@ -35,11 +35,11 @@ export function computeRpoTimes(
 ): RpoTimes {
   const rpoMs = rpoSeconds * 1000;
   const missedAt = since + rpoMs;
-  const earliest = since + rpoMs * LEAST_SHARE;
-  const [run] = nextRuns(cluster, new Date(since), 1);
-  const expectedAt = run?.getTime() ?? since + lastBackupInterval(indexed);
+  const earliestMs = since + rpoMs * LEAST_SHARE;
+  const [run] = listNextRuns(cluster, new Date(since), 1);
+  const expectedAt = run?.getTime() ?? since + computeLastBackupInterval(indexed);
   // If the RPO is shorter than the backup interval, it is missed every time.
-  const atRiskFrom = expectedAt < missedAt ? Math.max(earliest, (expectedAt + missedAt) / 2) : earliest;
+  const atRiskFrom = expectedAt < missedAt ? Math.max(earliestMs, (expectedAt + missedAt) / 2) : earliestMs;
   return { missedAt, atRiskFrom };
 }
 
@@ -47,8 +47,10 @@ export function computeRpoTimes(
  * The interval between the last two verified snapshots. It predicts the next backup of a cluster without a
  * schedule.
  */
-function lastBackupInterval(indexed: Pick<ClusterSnapshots, 'newest'> | undefined): number {
+function computeLastBackupInterval(indexed: Pick<ClusterSnapshots, 'newest'> | undefined): number {
   const verifiedSnapshots = [...(indexed?.newest.values() ?? [])].filter(({ proof }) => proof === 'proven');
-  const [before, last] = verifiedSnapshots.slice(-2).map(({ time }) => Date.parse(time));
-  return before === undefined || last === undefined ? 0 : Math.max(0, last - before);
+  const [previousBackupMs, lastBackupMs] = verifiedSnapshots.slice(-2).map(({ time }) => Date.parse(time));
+  return previousBackupMs === undefined || lastBackupMs === undefined
+    ? 0
+    : Math.max(0, lastBackupMs - previousBackupMs);
 }

@@ -1,4 +1,4 @@
-import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
+import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
@@ -6,7 +6,7 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import { EventHubService } from '../events/event-hub.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { nextDueTimes } from './due-times.ts';
+import { listNextDueTimes } from './due-times.ts';
 import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';
 
 const MINUTE_MS = 60_000;
@@ -22,8 +22,8 @@ export class ScheduleTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { redis, metrics } = this.boot;
-    const scheduling = { redis, queues: this.backgroundQueues, storeIndex: this.storeIndex, metrics };
-    return [runScheduler(this.boot, this.clusterAccess, this.eventHub, scheduling)];
+    const schedulerContext = { redis, queues: this.backgroundQueues, storeIndex: this.storeIndex, metrics };
+    return [runScheduler(this.boot, this.clusterAccess, this.eventHub, schedulerContext)];
   }
 }
 
@@ -38,7 +38,7 @@ function runScheduler(
   context: SchedulerContext & { readonly queues: Pick<Queues, 'requests'> },
 ): Background {
   let alarm: NodeJS.Timeout | undefined;
-  const rounds = keepRunning({ name: 'schedules', log, everyMs: MINUTE_MS }, async (signal) => {
+  const rounds = startBackgroundLoop({ name: 'schedules', log, everyMs: MINUTE_MS }, async (signal) => {
     clearTimeout(alarm);
     const startedAt = new Date();
     await removeLegacySchedulers(context.queues.requests);
@@ -48,10 +48,10 @@ function runScheduler(
       // A failure for one cluster must not delay the others.
       return startDueBackups(context, cluster).catch((error: unknown) => ({ error }));
     });
-    const soonest = clusters.flatMap(({ schedule }) =>
-      schedule === undefined || schedule.paused ? [] : nextDueTimes(schedule, startedAt, 1).map(Number),
+    const upcomingTimes = clusters.flatMap(({ schedule }) =>
+      schedule === undefined || schedule.paused ? [] : listNextDueTimes(schedule, startedAt, 1).map(Number),
     );
-    const waitMs = Math.min(...soonest) - Date.now();
+    const waitMs = Math.min(...upcomingTimes) - Date.now();
     if (waitMs < MINUTE_MS && !signal.aborted) alarm = setTimeout(() => rounds.wake(), waitMs);
     const failure = failures.find((each) => each !== undefined);
     if (failure !== undefined) throw failure.error;

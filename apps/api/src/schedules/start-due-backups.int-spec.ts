@@ -2,7 +2,7 @@ import { keys, readRequestState, type RedisHandle } from '@etcd-kloset/jobs/inte
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
-import { startDueBackups, scheduledRequestId, type SchedulerContext } from './start-due-backups.ts';
+import { startDueBackups, buildScheduledRequestId, type SchedulerContext } from './start-due-backups.ts';
 
 await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
   let started: BackupsQueueOnRedis;
@@ -32,7 +32,7 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
         : [],
     );
   const backupFor = async (name: string, due: string) => {
-    const state = await readRequestState(redis, scheduledRequestId(name, new Date(due)));
+    const state = await readRequestState(redis, buildScheduledRequestId(name, new Date(due)));
     return state?.state === 'accepted' ? started.queue.getJob(state.backup) : undefined;
   };
 
@@ -68,7 +68,7 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     await lookAt(monthly, '2026-02-01T03:00Z');
     await lookAt(monthly, '2026-02-02');
     // Simulate the expiry of the request after a week.
-    await redis.client.del(keys.request(redis.prefix, scheduledRequestId('monthly', due)));
+    await redis.client.del(keys.request(redis.prefix, buildScheduledRequestId('monthly', due)));
     await lookAt(monthly, '2026-02-10');
     expect(await reported('monthly')).toEqual([]);
     await lookAt(monthly, '2026-03-02');

@@ -18,7 +18,7 @@ import { assignRequestToBackup, type Dispatched } from '../backups/assign-reques
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { jitterDelayMs, lastDueTime } from './due-times.ts';
+import { computeJitterDelayMs, findLastDueTime } from './due-times.ts';
 
 /**
  * A backup that has not started this long after its due time counts as missed, for example after an outage.
@@ -37,10 +37,10 @@ export interface SchedulerContext {
  * and a time that has just become due.
  */
 export function findDueTimes(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
-  const dueTime = lastDueTime(schedule, now);
+  const dueTime = findLastDueTime(schedule, now);
   const missedTime = isLate(dueTime, now)
     ? dueTime
-    : lastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
+    : findLastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
   return (dueTime > missedTime ? [missedTime, dueTime] : [missedTime]).filter((time) => time >= since);
 }
 
@@ -67,30 +67,30 @@ export async function startDueBackups(
   const now = clock();
   const state = storeIndex.get(store);
   const isSeen = state?.scannedAt !== undefined;
-  const { newest } = findNewestClusterSnapshots(state, name);
-  const newestAt = newest === undefined ? undefined : new Date(newest.time);
+  const { newest: newestSnapshot } = findNewestClusterSnapshots(state, name);
+  const newestAt = newestSnapshot === undefined ? undefined : new Date(newestSnapshot.time);
   const times = scheduleFingerprint(schedule);
-  let since = now;
+  let sinceMs = now;
   if (scheduleState.times === times && scheduleState.since !== undefined)
-    since = new Date(scheduleState.since);
+    sinceMs = new Date(scheduleState.since);
   else {
     // Without state in Redis, the cluster is new or Redis lost its data. The store's newest snapshot then
     // shows what was missed.
     if (scheduleState.times === undefined && !isSeen) return;
-    if (scheduleState.times === undefined) since = newestAt ?? now;
-    await saveScheduleState(redis, name, { times, since: since.toISOString() });
+    if (scheduleState.times === undefined) sinceMs = newestAt ?? now;
+    await saveScheduleState(redis, name, { times, since: sinceMs.toISOString() });
   }
 
-  const dueTimes = findDueTimes(schedule, since, now);
+  const dueTimes = findDueTimes(schedule, sinceMs, now);
   // A missed time stays undecided until the store is scanned, because another program may have made the
   // backup.
-  const open = dueTimes.filter((time) => isLate(time, now) && !isSeen);
+  const missedTimes = dueTimes.filter((time) => isLate(time, now) && !isSeen);
   for (const time of dueTimes) {
     const isMade = isLate(time, now) && newestAt !== undefined && newestAt >= time;
-    if (!open.includes(time) && !isMade)
+    if (!missedTimes.includes(time) && !isMade)
       await startScheduledBackup(context, queue, { ...cluster, schedule }, time, now);
   }
-  if (dueTimes.length === 0 || open.length > 0) return;
+  if (dueTimes.length === 0 || missedTimes.length > 0) return;
   await saveScheduleState(redis, name, {
     times,
     since: new Date(dueTimes.at(-1)!.getTime() + 1).toISOString(),
@@ -111,12 +111,12 @@ export async function startScheduledBackup(
   const { name, store, schedule } = cluster;
   const request = {
     version: 1,
-    request: scheduledRequestId(name, dueTime),
+    request: buildScheduledRequestId(name, dueTime),
     cluster: name,
     due: dueTime.toISOString(),
   } as const;
   if (!isLate(dueTime, now)) {
-    const delayMs = jitterDelayMs(cluster, schedule);
+    const delayMs = computeJitterDelayMs(cluster, schedule);
     return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'schedule' }, { delayMs });
   }
   if ((await readRequestState(redis, request.request)) === undefined) {
@@ -135,7 +135,7 @@ export async function repeatFailedBackup(
   outageEnd: Date,
 ): Promise<void> {
   const queue = queues.backups.get(cluster.store);
-  const request = scheduledRequestId(cluster.name, outageEnd);
+  const request = buildScheduledRequestId(cluster.name, outageEnd);
   if (queue !== undefined)
     await assignRequestToBackup(redis, queue, cluster, {
       version: 1,
@@ -183,7 +183,7 @@ function scheduleFingerprint({ cron, timeZone }: ClusterSchedule): string {
 const TICK_REQUEST = '00000000-0000-4000-8000-000000000000';
 
 /** The due time of a job that an earlier API version scheduled, or undefined for any other job. */
-export function legacyDueTime({ data, opts }: Pick<Job<RequestJob>, 'data' | 'opts'>): Date | undefined {
+export function getLegacyDueTime({ data, opts }: Pick<Job<RequestJob>, 'data' | 'opts'>): Date | undefined {
   const { prevMillis } = opts as { readonly prevMillis?: number };
   const isTick = data.trigger === 'schedule' && data.request === TICK_REQUEST;
   return isTick && prevMillis !== undefined ? new Date(prevMillis) : undefined;
@@ -200,7 +200,7 @@ export async function removeLegacySchedulers(requests: Queues['requests']): Prom
  * The deterministic request id (a version 8 UUID, RFC 9562) for a cluster's due time, so that all replicas
  * request the same backup.
  */
-export function scheduledRequestId(cluster: ClusterDefinition['name'], dueTime: Date): string {
+export function buildScheduledRequestId(cluster: ClusterDefinition['name'], dueTime: Date): string {
   const digest = hash('sha256', `schedule ${dueTime.toISOString()} ${cluster}`, 'buffer');
   digest[6] = (digest[6]! & 0x0f) | 0x80;
   digest[8] = (digest[8]! & 0x3f) | 0x80;

@@ -1,4 +1,4 @@
-import { formatKey, latin1, narrowToPrefix } from '@etcd-kloset/inspect';
+import { formatKey, decodeLatin1, narrowToPrefix } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import {
@@ -52,24 +52,24 @@ export class DownloadService {
       await requireUnambiguousName(await openSnapshot(store, ring, foundSnapshot.id, foundSnapshot.cluster));
     }
     const disconnection = abortOnClose(response);
-    const place = await this.readLimits.downloads
+    const downloadSlot = await this.readLimits.downloads
       .take(tooManyDownloadsError, disconnection)
       .catch((error: unknown) => {
         if (!disconnection.aborted) throw error;
       });
     // The client has disconnected.
-    if (place === undefined) return;
+    if (downloadSlot === undefined) return;
     try {
       await requireThawed(this.boot, foundSnapshot);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       await this.#sendFile(
         foundSnapshot,
-        { ...resolvedQuery, prefix, place, gone: disconnection },
+        { ...resolvedQuery, prefix, place: downloadSlot, gone: disconnection },
         request,
         response,
       );
     } finally {
-      place.free();
+      downloadSlot.free();
     }
   }
 
@@ -82,13 +82,13 @@ export class DownloadService {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
     const { id, cluster, store } = foundSnapshot;
     const counts = await this.#keyCounts.of(`${store}/${id}`, async (count) => {
-      const { free } = await this.readLimits.downloads.take(tooManyDownloadsError);
+      const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError);
       try {
         await requireThawed(this.boot, foundSnapshot);
         const openedStore = await this.boot.stores.open(store, 'decrypt');
         return await count(await openSnapshot(openedStore.store, openedStore.ring, id, cluster));
       } finally {
-        free();
+        releaseSlot();
       }
     });
     return paginateKeyCounts({ snapshot: id, cluster }, counts, query);
@@ -110,11 +110,11 @@ export class DownloadService {
     const { store, ring } = await stores.open(view.store, 'decrypt');
     let snapshotStream: Awaited<ReturnType<typeof streamSnapshot>>;
     try {
-      const partOf =
+      const transformSnapshot =
         prefix === undefined
           ? transform
           : (baseSnapshot: OpenedSnapshot) => narrowToPrefix(baseSnapshot, prefix, signal);
-      const options = { revision, bumpRevision, partOf };
+      const options = { revision, bumpRevision, partOf: transformSnapshot };
       snapshotStream = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
     } catch (error) {
       if (signal.aborted) return;
@@ -190,9 +190,10 @@ function downloadFileName(
   { cluster, id }: FoundSnapshot,
   { revision, prefix }: Pick<SendSnapshotOptions, 'revision' | 'prefix'>,
 ): string {
-  const at = revision === undefined ? '' : `-at-${revision}`;
-  const prefixSuffix = prefix === undefined ? '' : `-below${sanitizeFileName(formatKey(latin1(prefix)))}`;
-  return `${sanitizeFileName(cluster)}-${id}${at}${prefixSuffix}.db`;
+  const revisionSuffix = revision === undefined ? '' : `-at-${revision}`;
+  const prefixSuffix =
+    prefix === undefined ? '' : `-below${sanitizeFileName(formatKey(decodeLatin1(prefix)))}`;
+  return `${sanitizeFileName(cluster)}-${id}${revisionSuffix}${prefixSuffix}.db`;
 }
 
 /** Reduces a name to characters that every file system accepts. */

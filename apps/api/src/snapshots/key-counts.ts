@@ -22,10 +22,10 @@ export function createKeyCountCache(): KeyCountCache {
     of(snapshot, work) {
       const cachedCounts = countsCache.get(snapshot);
       if (cachedCounts !== undefined) return cachedCounts;
-      const counting = work((openedSnapshot) => countKeys(openedSnapshot));
-      countsCache.set(snapshot, counting);
-      counting.catch(() => countsCache.delete(snapshot));
-      return counting;
+      const countsPromise = work((openedSnapshot) => countKeys(openedSnapshot));
+      countsCache.set(snapshot, countsPromise);
+      countsPromise.catch(() => countsCache.delete(snapshot));
+      return countsPromise;
     },
   };
 }
@@ -36,9 +36,9 @@ export function paginateKeyCounts(
   { prefixes, keys, rows, bytes }: KeyCounts,
   { limit, cursor }: PageRequest,
 ): z.infer<typeof keysPage> {
-  const from = decodeCursor(cursor, z.number().int().nonnegative()) ?? 0;
-  const items = prefixes.slice(from, from + limit);
-  const end = from + items.length;
+  const startIndex = decodeCursor(cursor, z.number().int().nonnegative()) ?? 0;
+  const items = prefixes.slice(startIndex, startIndex + limit);
+  const end = startIndex + items.length;
   return {
     ...snapshot,
     keys,

@@ -1,6 +1,6 @@
 import {
   locateRevision,
-  rangeEndTime,
+  getRangeEndTime,
   readRestorePoints,
   resolveRestorePoint,
   type RestorePoint,
@@ -66,7 +66,7 @@ export class RestorePointsService {
     query: RestorePointQuery,
     signal?: AbortSignal,
   ): Promise<RestorePoint & { readonly store: string }> {
-    return this.#lookUp(caller, query, (openedStore, request) =>
+    return this.#lookUpRestorePoint(caller, query, (openedStore, request) =>
       resolveRestorePoint(openedStore, request, signal),
     );
   }
@@ -78,12 +78,12 @@ export class RestorePointsService {
     options: Pick<RestoreRequest, 'allowIncomplete' | 'ignoresNewerWrites'>,
     signal?: AbortSignal,
   ): Promise<SelectedPoint & { readonly store: string }> {
-    return this.#lookUp(caller, query, (openedStore, request) =>
+    return this.#lookUpRestorePoint(caller, query, (openedStore, request) =>
       selectRestorePoint(openedStore, { ...request, ...options, isCommandLine: false }, signal),
     );
   }
 
-  async #lookUp<Point>(
+  async #lookUpRestorePoint<Point>(
     caller: Principal,
     query: RestorePointQuery,
     resolve: (openedStore: OpenedStore, request: RestoreRequest) => Promise<Point>,
@@ -101,7 +101,7 @@ export class RestorePointsService {
       revision,
       time,
     };
-    const { free } = await this.readLimits.lookups.take(tooManyReadsError);
+    const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
       return { ...(await resolve(openedStore, request)), store: foundSnapshot.store };
     } catch (error) {
@@ -109,7 +109,7 @@ export class RestorePointsService {
         await requireThawed(this.boot, foundSnapshot);
       throw error;
     } finally {
-      free();
+      releaseSlot();
     }
   }
 
@@ -119,11 +119,11 @@ export class RestorePointsService {
     readonly store: string;
   }): Promise<RestorePointCatalog> {
     const { store, ring } = await this.boot.stores.open(scope.store, 'read');
-    const { free } = await this.readLimits.lookups.take(tooManyReadsError);
+    const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
       return await readRestorePoints(clusterByName(store, ring, scope.cluster));
     } finally {
-      free();
+      releaseSlot();
     }
   }
 
@@ -173,7 +173,7 @@ export class RestorePointsService {
       to: range.to,
       verifiedUpTo: range.verifiedUpTo,
       beginsAfter: range.previous?.time,
-      ends: rangeEndTime(range),
+      ends: getRangeEndTime(range),
       snapshots: range.snapshots.map(({ id }) => id),
     }));
     const getFirstRevision = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
@@ -198,10 +198,10 @@ export function rejectRevisionWithTime(revision: number | undefined, time: Targe
 
 function setRestorePointHeader(response: Response, at: RestorePoint['at']): void {
   if (at === undefined) return;
-  const next = at.next === undefined ? '' : `; next=${at.next.toISOString()}`;
-  const uncertain = at.uncertainUpTo === undefined ? '' : `; uncertain-up-to=${at.uncertainUpTo}`;
+  const nextParameter = at.next === undefined ? '' : `; next=${at.next.toISOString()}`;
+  const uncertaintyParameter = at.uncertainUpTo === undefined ? '' : `; uncertain-up-to=${at.uncertainUpTo}`;
   response.set(
     'X-Kloset-Moment',
-    `revision=${at.revision}; written=${at.written.toISOString()}${next}${uncertain}`,
+    `revision=${at.revision}; written=${at.written.toISOString()}${nextParameter}${uncertaintyParameter}`,
   );
 }

@@ -6,7 +6,7 @@ import {
   listClusterObjects,
 } from '@etcd-kloset/kloset';
 import { type Boot, type Principal, BOOT } from '@etcd-kloset/platform';
-import { chunksToRead, openSnapshot, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+import { listChunksToRead, openSnapshot, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 import { requireRetrieved } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -87,8 +87,8 @@ export class SnapshotFinderService {
     if (this.storeIndex.get(indexed.store)?.error !== undefined) return indexed;
     const { store, ring } = await this.boot.stores.open(indexed.store, 'read');
     const cluster = clusterByName(store, ring, indexed.cluster);
-    const latest = await findLatestIntact(cluster, await listClusterObjects(cluster));
-    return latest && { id: latest.id, cluster: indexed.cluster, store: indexed.store };
+    const latestSnapshot = await findLatestIntact(cluster, await listClusterObjects(cluster));
+    return latestSnapshot && { id: latestSnapshot.id, cluster: indexed.cluster, store: indexed.store };
   }
 }
 
@@ -109,9 +109,10 @@ function findInIndex(
       if (cluster !== undefined && indexedCluster.cluster !== cluster) continue;
       if (hasSnapshot(indexedCluster, id)) return { id, cluster: indexedCluster.cluster, store: state.name };
       if (id !== LATEST) continue;
-      const { latest } = indexedCluster;
-      if (latest === undefined || !isNewer(latest, indexedCluster, foundSnapshot, holder)) continue;
-      foundSnapshot = latest;
+      const { latest: latestSnapshot } = indexedCluster;
+      if (latestSnapshot === undefined || !isNewer(latestSnapshot, indexedCluster, foundSnapshot, holder))
+        continue;
+      foundSnapshot = latestSnapshot;
       holder = indexedCluster;
     }
   }
@@ -160,7 +161,7 @@ export async function readThawPlan(
 ): Promise<{ readonly cluster: Cluster; readonly plan: ThawPlan }> {
   const { store, ring } = await stores.open(name, 'read');
   const cluster = clusterByName(store, ring, clusterName);
-  return { cluster, plan: await planThaw(cluster, await chunksToRead(cluster, id)) };
+  return { cluster, plan: await planThaw(cluster, await listChunksToRead(cluster, id)) };
 }
 
 /**

@@ -6,7 +6,7 @@ import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/snapshots.ts';
 import type { CopyView, keysPage, SnapshotDetail, SnapshotPage } from '../contract/routes/snapshots.ts';
 import { CopiesService } from '../copies/copies.service.ts';
-import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { DownloadService } from './download.service.ts';
 import { RestoreAccessService } from './restore-access.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
@@ -27,7 +27,7 @@ export class SnapshotsController {
     @Input() { query }: InputOf<typeof routes.listSnapshots>,
     @Caller() caller: Principal,
   ): Promise<Answer<SnapshotPage>> {
-    return ok(await this.snapshots.list(caller, query));
+    return okResponse(await this.snapshots.list(caller, query));
   }
 
   @Operation(routes.listMoments)
@@ -35,7 +35,7 @@ export class SnapshotsController {
     @Input() { params, query }: InputOf<typeof routes.listMoments>,
     @Caller() caller: Principal,
   ): Promise<Answer<z.infer<typeof routes.restorePointsPage>>> {
-    return ok(await this.restorePoints.list(caller, params.cluster, query));
+    return okResponse(await this.restorePoints.list(caller, params.cluster, query));
   }
 
   @Operation(routes.readSnapshot)
@@ -44,7 +44,7 @@ export class SnapshotsController {
     @Caller() caller: Principal,
   ): Promise<Answer<SnapshotDetail>> {
     const foundSnapshot = await this.access.find(caller, params.snapshot, query);
-    return ok(await this.snapshots.read(foundSnapshot));
+    return okResponse(await this.snapshots.read(foundSnapshot));
   }
 
   @Operation(routes.retryCopy)
@@ -53,7 +53,7 @@ export class SnapshotsController {
     @Caller() caller: Principal,
   ): Promise<Answer<CopyView>> {
     const foundSnapshot = await this.finder.find(caller, params.snapshot, query);
-    return accepted(await this.copies.retry(foundSnapshot, params.store));
+    return acceptedResponse(await this.copies.retry(foundSnapshot, params.store));
   }
 
   @Operation(routes.downloadSnapshot)
@@ -71,6 +71,6 @@ export class SnapshotsController {
     @Input() { params, query }: InputOf<typeof routes.countSnapshotKeys>,
     @Caller() caller: Principal,
   ): Promise<Answer<z.infer<typeof keysPage>>> {
-    return ok(await this.downloads.countKeys(caller, params.snapshot, query));
+    return okResponse(await this.downloads.countKeys(caller, params.snapshot, query));
   }
 }

@@ -1,4 +1,4 @@
-import { newTimestampedId, timeOfId } from '@etcd-kloset/kloset';
+import { newTimestampedId, parseIdTime } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
 import {
   listSortKey,
@@ -36,8 +36,8 @@ describe('mergeNewestFirst', () => {
       fc.property(parts, bound, bound, fc.nat(30), (all, since, until, skipped) => {
         const sorted = all
           .flatMap((each) => each.snapshots.ids.map((id): ListedSnapshot => ({ id, part: each })))
-          .filter(({ id }) => since === undefined || timeOfId(id) >= since)
-          .filter(({ id }) => until === undefined || timeOfId(id) < until)
+          .filter(({ id }) => since === undefined || parseIdTime(id) >= since)
+          .filter(({ id }) => until === undefined || parseIdTime(id) < until)
           .map(listSortKey)
           .sort()
           .reverse();

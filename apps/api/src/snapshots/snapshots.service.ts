@@ -1,4 +1,4 @@
-import { timeOfId, clusterByName } from '@etcd-kloset/kloset';
+import { parseIdTime, clusterByName } from '@etcd-kloset/kloset';
 import { type Boot, hasLabels, type Principal, storeHangsError, BOOT } from '@etcd-kloset/platform';
 import { withTimeout } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -84,7 +84,9 @@ export class SnapshotsService {
   /** The cluster folders that match the query and that the caller may see. */
   #selectClusters(principal: Principal, { cluster, store }: Query): IndexedCluster[] {
     const states = this.storeIndex.all().filter(({ name }) => store === undefined || name === store);
-    const homes = new Map(this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]));
+    const homeStoreByCluster = new Map(
+      this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]),
+    );
     const listOriginalCopies = (
       name: string,
       folder: string,
@@ -95,7 +97,7 @@ export class SnapshotsService {
           holdsOriginal(this.boot.config, {
             store: state.name,
             other: name,
-            home: homes.get(indexedCluster.cluster),
+            home: homeStoreByCluster.get(indexedCluster.cluster),
           }),
         )
         .flatMap(({ contents }) => contents.get(folder) ?? []);
@@ -151,22 +153,22 @@ async function readPage(
 ): Promise<Page<SnapshotView>> {
   const items: SnapshotView[] = [];
   const atOnce = Math.max(READ_AT_ONCE, limit + 1);
-  let last: ListedSnapshot | undefined;
+  let lastSnapshot: ListedSnapshot | undefined;
   let recordsRead = 0;
   while (recordsRead < MOST_READ) {
     const batch = takeUpTo(snapshots, atOnce);
     const views = await Promise.all(batch.map((each) => loadSnapshotView(boot, each)));
-    for (const [at, view] of views.entries()) {
+    for (const [index, view] of views.entries()) {
       if (view !== undefined && isWanted(view)) {
-        if (items.length === limit) return { items, next: encodeCursor(listSortKey(last!)) };
+        if (items.length === limit) return { items, next: encodeCursor(listSortKey(lastSnapshot!)) };
         items.push(view);
       }
-      last = batch[at];
+      lastSnapshot = batch[index];
     }
     if (batch.length < atOnce) return { items };
     recordsRead += batch.filter(({ id, part }) => !part.snapshots.newest.has(id)).length;
   }
-  return { items, next: encodeCursor(listSortKey(last!)) };
+  return { items, next: encodeCursor(listSortKey(lastSnapshot!)) };
 }
 
 function takeUpTo<Item>(items: Iterator<Item>, maxItems: number): Item[] {
@@ -224,28 +226,28 @@ export function* mergeNewestFirst(
   parts: readonly IndexedCluster[],
   between: Between,
 ): Generator<ListedSnapshot> {
-  const fronts = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
-  const advanceCursor = (front: (typeof fronts)[number]): void => {
+  const cursors = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
+  const advanceCursor = (front: (typeof cursors)[number]): void => {
     const id = front.to > front.from ? front.part.snapshots.ids[--front.to]! : undefined;
     front.key = id === undefined ? '' : listSortKey({ id, part: front.part });
   };
-  fronts.forEach(advanceCursor);
-  while (fronts.length > 0) {
-    const front = fronts.reduce((first, each) => (each.key > first.key ? each : first));
-    if (front.key === '') return;
-    const { part } = front;
-    const id = part.snapshots.ids[front.to]!;
+  cursors.forEach(advanceCursor);
+  while (cursors.length > 0) {
+    const newestCursor = cursors.reduce((first, each) => (each.key > first.key ? each : first));
+    if (newestCursor.key === '') return;
+    const { part } = newestCursor;
+    const id = part.snapshots.ids[newestCursor.to]!;
     if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
       yield { id, part };
-    advanceCursor(front);
+    advanceCursor(newestCursor);
   }
 }
 
 function findIdRange(part: IndexedCluster, { since, until, after }: Between): { from: number; to: number } {
   const { ids } = part.snapshots;
-  const isBeforeSince = (id: string): boolean => since !== undefined && timeOfId(id) < since;
+  const isBeforeSince = (id: string): boolean => since !== undefined && parseIdTime(id) < since;
   const isBeforeUpperBound = (id: string): boolean =>
-    (until === undefined || timeOfId(id) < until) &&
+    (until === undefined || parseIdTime(id) < until) &&
     (after === undefined || listSortKey({ id, part }) < after);
   return { from: countBefore(ids, isBeforeSince), to: countBefore(ids, isBeforeUpperBound) };
 }

@@ -91,9 +91,11 @@ export class IndexRefreshService {
         (requestedCluster === undefined || arrival.cluster === requestedCluster) &&
         !isIndexed(state, arrival),
     );
-    const ofClusters = Map.groupBy(unindexedArrivals, ({ cluster }) => cluster);
+    const arrivalsByCluster = Map.groupBy(unindexedArrivals, ({ cluster }) => cluster);
     await Promise.all(
-      [...ofClusters.values()].map((clusterArrivals) => this.#indexArrivals(state.name, clusterArrivals)),
+      [...arrivalsByCluster.values()].map((clusterArrivals) =>
+        this.#indexArrivals(state.name, clusterArrivals),
+      ),
     );
   }
 
@@ -150,8 +152,8 @@ export async function findUnscannedHomeStore(
   unscannedStores: readonly StoreState[],
 ): Promise<StoreState | undefined> {
   if (cluster === undefined || unscannedStores.length === 0) return undefined;
-  const home = (await clusterAccess.listAll()).find(({ name }) => name === cluster)?.store;
-  return unscannedStores.find(({ name }) => name === home);
+  const homeStore = (await clusterAccess.listAll()).find(({ name }) => name === cluster)?.store;
+  return unscannedStores.find(({ name }) => name === homeStore);
 }
 
 /** The error for a request that needs a store that has never been scanned. */

@@ -56,7 +56,7 @@ export async function measureStore(
   const configurations = createHash('sha256');
   const needsCatalog = new Set<string>();
   const hasLocks = await usesLocks(store);
-  const withChangeLog = new Set<string>();
+  const clustersWithChangeLog = new Set<string>();
   // Read the records before listing, so that every object they need already existed when the listing began.
   const neededObjects = await listNeededObjects(openedStore, snapshots, signal);
   const prefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
@@ -69,7 +69,7 @@ export async function measureStore(
     sums.kept += size;
     if (neededObjects.get(name)?.size === size) neededObjects.delete(name);
     if (kind === 'config') configurations.update(name);
-    if (kind === 'followed') withChangeLog.add(cluster);
+    if (kind === 'followed') clustersWithChangeLog.add(cluster);
     if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete') needsCatalog.add(cluster);
     if (kind !== 'snapshot') continue;
     if (hasLocks) needsCatalog.add(cluster);
@@ -77,12 +77,12 @@ export async function measureStore(
     ids.set(cluster, digest.update(id));
   }
   await dropReplacedObjects(store, neededObjects);
-  const incomplete = [...new Set([...neededObjects.values()].map(({ by }) => by))];
+  const incompleteSnapshots = [...new Set([...neededObjects.values()].map(({ by }) => by))];
   const findings = await mapConcurrently(needsCatalog, READS_AT_ONCE, async (folder) => {
     signal.throwIfAborted();
     return [
       folder,
-      await readCatalogFindings(clusterById(store, ring, folder), withChangeLog.has(folder)),
+      await readCatalogFindings(clusterById(store, ring, folder), clustersWithChangeLog.has(folder)),
     ] as const;
   });
   return {
@@ -91,7 +91,7 @@ export async function measureStore(
     folders,
     ids: new Map([...ids].map(([folder, digest]) => [folder, digest.digest('base64url')])),
     configurations: configurations.digest('base64url'),
-    incomplete,
+    incomplete: incompleteSnapshots,
   };
 }
 

@@ -10,7 +10,7 @@ import {
   readSummaryAndEpoch,
   readSummary,
   type SnapshotSummary,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
@@ -49,7 +49,7 @@ export async function readSnapshotView(
 ): Promise<SnapshotView | undefined> {
   try {
     const { summary, epoch } = await readSummaryAndEpoch(clusterById(store, ring, folder), id);
-    const isMadeLate = arrivedAfterEpochEnd(ring, epoch, timeOfId(id));
+    const isMadeLate = arrivedAfterEpochEnd(ring, epoch, parseIdTime(id));
     const fullView = isMadeLate
       ? { ...toSnapshotView(summary, config.name), ...ROTATED_KEY_VERDICT }
       : toSnapshotView(summary, config.name);
@@ -121,18 +121,21 @@ export async function resolveLatestView(
       return undefined;
     }
   };
-  const latest = await chooseLatestSnapshot({
+  const latestSnapshot = await chooseLatestSnapshot({
     ids: ids.filter((id) => id < oldestHeld || (newest.has(id) && newest.get(id)?.endedKeys !== true)),
     read: readOrderingFields,
     now: () => store.storage.now().catch(() => new Date()),
   });
-  return latest && (newest.get(latest.id) ?? (await readSnapshotView(openedStore, folder, latest.id)));
+  return (
+    latestSnapshot &&
+    (newest.get(latestSnapshot.id) ?? (await readSnapshotView(openedStore, folder, latestSnapshot.id)))
+  );
 }
 
 /** Reads a snapshot's summary, and marks it as unverified if it was made with a key that had been rotated. */
 export async function readSummaryWithKeyCheck(cluster: Cluster, id: string): Promise<SnapshotSummary> {
   const { summary, epoch } = await readSummaryAndEpoch(cluster, id);
-  return arrivedAfterEpochEnd(cluster.ring, epoch, timeOfId(id))
+  return arrivedAfterEpochEnd(cluster.ring, epoch, parseIdTime(id))
     ? { ...summary, ...ROTATED_KEY_VERDICT }
     : summary;
 }

@@ -68,16 +68,16 @@ export interface ScanCoordinator {
 }
 
 export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoordinator {
-  const us = randomUUID();
-  const leaseKey = (store: string): string => keys.schedule(prefix, `looks/${store}`);
+  const instanceId = randomUUID();
+  const buildLeaseKey = (store: string): string => keys.schedule(prefix, `looks/${store}`);
   const reportKey = (store: string): string => keys.schedule(prefix, `seen/${store}`);
   return {
     async acquire(store, forMs) {
-      const lease = leaseKey(store);
-      const isFree = (await orRedisError(client.set(lease, us, 'PX', forMs, 'NX'))) === 'OK';
-      const isOurs = isFree || (await orRedisError(client.get(lease))) === us;
-      if (!isFree && isOurs) await orRedisError(client.pexpire(lease, forMs));
-      return isOurs;
+      const lease = buildLeaseKey(store);
+      const isFree = (await orRedisError(client.set(lease, instanceId, 'PX', forMs, 'NX'))) === 'OK';
+      const holdsLease = isFree || (await orRedisError(client.get(lease))) === instanceId;
+      if (!isFree && holdsLease) await orRedisError(client.pexpire(lease, forMs));
+      return holdsLease;
     },
     async publish({ name, contents, checkedAt = new Date(), error, measures, endangeredBy }, forMs) {
       const report: z.input<typeof scanReportSchema> = {
@@ -102,8 +102,8 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
       return report === null ? undefined : scanReportSchema.safeParse(JSON.parse(report)).data;
     },
     async release(store) {
-      if ((await orRedisError(client.get(leaseKey(store)))) === us)
-        await orRedisError(client.del(leaseKey(store)));
+      if ((await orRedisError(client.get(buildLeaseKey(store)))) === instanceId)
+        await orRedisError(client.del(buildLeaseKey(store)));
     },
   };
 }

@@ -4,7 +4,7 @@ import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { resolveLatestView, readSnapshotView } from './read-snapshot-list-entry.ts';
-import { type FolderScan, includesSorted, olderIds, type StoreContents } from './store-state.ts';
+import { type FolderScan, includesSorted, listOlderIds, type StoreContents } from './store-state.ts';
 
 /**
  * The number of snapshots per cluster that are held in memory and listed in each scan: one page of a list.
@@ -37,7 +37,7 @@ export async function scanStore(
   const scans = await mapConcurrently(choose(folders), FOLDERS_AT_ONCE, async (folder) => {
     const previousScan = before.get(folder);
     // Changes among the older snapshots are detected when the store is measured.
-    const knownOlderIds = previousScan === undefined ? [] : olderIds(previousScan);
+    const knownOlderIds = previousScan === undefined ? [] : listOlderIds(previousScan);
     return [folder, await scanFolder(openedStore, folder, previousScan, knownOlderIds, signal)] as const;
   });
   const now = new Map([...before, ...scans]);
@@ -61,20 +61,20 @@ export async function scanFolder(
   const scanStartedAt = performance.now();
   const arrivalTimes = await listRecords(openedStore, folder, knownOlderIds.at(-1), signal);
   const ids = [...knownOlderIds, ...arrivalTimes.keys()];
-  const newest = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
-  const [first] = newest.values();
-  const lastVerified = [before?.lastVerified, ...newest.values()].findLast(
+  const newestViews = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
+  const [firstView] = newestViews.values();
+  const lastVerified = [before?.lastVerified, ...newestViews.values()].findLast(
     (view) => view?.proof === 'proven',
   );
   return {
     // Without a readable record the folder serves as the name, as in the CLI.
-    cluster: first?.cluster ?? folder,
+    cluster: firstView?.cluster ?? folder,
     ids,
-    newest,
-    latest: await resolveLatestView(openedStore, folder, { ids, newest }),
+    newest: newestViews,
+    latest: await resolveLatestView(openedStore, folder, { ids, newest: newestViews }),
     lastVerified:
       lastVerified !== undefined && includesSorted(ids, lastVerified.id) ? lastVerified : undefined,
-    arrived: new Map([...arrivalTimes].filter(([id]) => newest.has(id))),
+    arrived: new Map([...arrivalTimes].filter(([id]) => newestViews.has(id))),
     scanStartedAt,
     listedAt: knownOlderIds.length === 0 ? scanStartedAt : before!.listedAt,
   };
@@ -99,26 +99,34 @@ export async function indexReportedSnapshot(
     ? await readSnapshotView(uncachedStore, folder, snapshot)
     : undefined;
   for (;;) {
-    const before = getCurrentScan();
-    const [oldest] = before?.newest.keys() ?? [];
-    if (view === undefined || before === undefined || oldest === undefined || snapshot < oldest) return false;
-    if (includesSorted(before.ids, snapshot)) return true;
-    const ids = [...before.ids, snapshot].sort();
-    const newest = new Map(
-      [...before.newest, [snapshot, view] as const]
+    const previousScan = getCurrentScan();
+    const [oldestId] = previousScan?.newest.keys() ?? [];
+    if (view === undefined || previousScan === undefined || oldestId === undefined || snapshot < oldestId)
+      return false;
+    if (includesSorted(previousScan.ids, snapshot)) return true;
+    const ids = [...previousScan.ids, snapshot].sort();
+    const newestViews = new Map(
+      [...previousScan.newest, [snapshot, view] as const]
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .slice(-NEWEST_INDEXED),
     );
-    const latest = await resolveLatestView(openedStore, folder, { ids, newest });
+    const latestSnapshot = await resolveLatestView(openedStore, folder, { ids, newest: newestViews });
     const arrivalTimes = new Map(
-      [...before.arrived, [snapshot, at] as const].filter(([id]) => newest.has(id)),
+      [...previousScan.arrived, [snapshot, at] as const].filter(([id]) => newestViews.has(id)),
     );
-    const lastVerified = [before.lastVerified, ...newest.values()].findLast(
+    const lastVerified = [previousScan.lastVerified, ...newestViews.values()].findLast(
       (each) => each?.proof === 'proven',
     );
     // Start over if the folder's state changed during the await.
-    if (getCurrentScan() !== before) continue;
-    keep({ ...before, ids, newest, latest, arrived: arrivalTimes, lastVerified });
+    if (getCurrentScan() !== previousScan) continue;
+    keep({
+      ...previousScan,
+      ids,
+      newest: newestViews,
+      latest: latestSnapshot,
+      arrived: arrivalTimes,
+      lastVerified,
+    });
     return true;
   }
 }
@@ -132,8 +140,11 @@ async function listRecords(
 ): Promise<Map<string, Date>> {
   const prefix = `${clusterPrefix(folder)}snapshots/`;
   const arrivalTimes = new Map<string, Date>();
-  const after = afterId === undefined ? undefined : prefix + afterId;
-  for await (const { name, modified } of listWithinMemoryLimit(store.storage, prefix, { after, signal })) {
+  const afterName = afterId === undefined ? undefined : prefix + afterId;
+  for await (const { name, modified } of listWithinMemoryLimit(store.storage, prefix, {
+    after: afterName,
+    signal,
+  })) {
     // Copy the id, because a sliced string would keep the whole listing in memory.
     const id = Buffer.from(name.slice(prefix.length), 'latin1').toString('latin1');
     if (SNAPSHOT_ID.test(id)) arrivalTimes.set(id, modified);
@@ -149,16 +160,16 @@ async function readNewestRecords(
   knownViews: ReadonlyMap<string, SnapshotView> | undefined,
   signal: AbortSignal,
 ): Promise<Map<string, SnapshotView>> {
-  let newest: SnapshotView[] = [];
-  for (let end = ids.length; end > 0 && newest.length < NEWEST_INDEXED; end -= NEWEST_INDEXED) {
+  let newestViews: SnapshotView[] = [];
+  for (let end = ids.length; end > 0 && newestViews.length < NEWEST_INDEXED; end -= NEWEST_INDEXED) {
     const batch = ids.slice(Math.max(0, end - NEWEST_INDEXED), end);
     const views = await mapConcurrently(batch, READS_AT_ONCE, async (id) => {
       signal.throwIfAborted();
       return knownViews?.get(id) ?? (await readSnapshotView(openedStore, folder, id));
     });
-    newest = [...views.filter((view) => view !== undefined), ...newest];
+    newestViews = [...views.filter((view) => view !== undefined), ...newestViews];
   }
-  return new Map(newest.slice(-NEWEST_INDEXED).map((view) => [view.id, view]));
+  return new Map(newestViews.slice(-NEWEST_INDEXED).map((view) => [view.id, view]));
 }
 
 /** The scan state of a folder. An empty folder has only `scanStartedAt`. */
@@ -183,12 +194,12 @@ export function chooseFoldersToScan(
     const waitedMs = now - folderState.scanStartedAt;
     return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(folderState, waitedMs, date) }];
   });
-  const inTurn = knownFolders
+  const dueFolders = knownFolders
     .sort((a, b) => Number(b.isExpected) - Number(a.isExpected) || b.waitedMs - a.waitedMs)
     .slice(0, maxFolders);
   return [
     ...folders.filter((folder) => knownOf(folder) === undefined),
-    ...inTurn.map(({ folder }) => folder),
+    ...dueFolders.map(({ folder }) => folder),
   ];
 }
 
@@ -197,9 +208,11 @@ export function chooseFoldersToScan(
  * back off exponentially.
  */
 function isNewSnapshotExpected({ arrived }: FolderScanState, waitedMs: number, now: number): boolean {
-  const [before, last] = [...(arrived?.values() ?? [])].slice(-2).map((time) => time.getTime());
-  if (before === undefined || last === undefined) return false;
-  const lateMs = now - (last + Math.max(0, last - before) + SLACK_MS);
+  const [previousArrivalMs, lastArrivalMs] = [...(arrived?.values() ?? [])]
+    .slice(-2)
+    .map((time) => time.getTime());
+  if (previousArrivalMs === undefined || lastArrivalMs === undefined) return false;
+  const lateMs = now - (lastArrivalMs + Math.max(0, lastArrivalMs - previousArrivalMs) + SLACK_MS);
   if (lateMs < 0) return false;
   const wasLateMs = lateMs - waitedMs;
   return wasLateMs < 0 || waitedMs >= Math.max(SLACK_MS, wasLateMs);

@@ -23,7 +23,7 @@ import {
   type Newest,
   findNewestClusterSnapshots,
   sumStreamedBytes,
-  unreadableIds,
+  listUnreadableIds,
 } from './store-state.ts';
 
 const HOUR_MS = 60 * 60_000;
@@ -152,7 +152,8 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       }
     };
     const { storeIndex } = start();
-    const unreadable = (): string[] => [...storeIndex.get('main')!.contents.values()].flatMap(unreadableIds);
+    const unreadable = (): string[] =>
+      [...storeIndex.get('main')!.contents.values()].flatMap(listUnreadableIds);
     await put(whole.map((bytes) => bytes.subarray(1)));
     await storeIndex.measure('main', NEVER);
     expect(unreadable()).toEqual(damaged);
@@ -187,7 +188,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       newestProven: { id: before.at(-1), cluster: 'mine' },
       snapshots: before.length + NEWEST_INDEXED,
     });
-    expect([...storeIndex.get('main')!.contents.values()].flatMap(unreadableIds)).toEqual(forged);
+    expect([...storeIndex.get('main')!.contents.values()].flatMap(listUnreadableIds)).toEqual(forged);
   });
 
   it('keeps the results of concurrent scans of two clusters', async () => {

@@ -12,7 +12,7 @@ import {
   findNewestVerified,
   type StoreContents,
   type StoreState,
-  unreadableIds,
+  listUnreadableIds,
   applyFolderScans,
   withOlderSnapshots,
 } from './store-state.ts';
@@ -34,7 +34,7 @@ export class StoreIndexService {
 
   constructor(@Inject(BOOT) boot: Pick<Boot, 'stores' | 'redis'>) {
     this.#boot = boot;
-    this.#states = new Map(boot.stores.names.map((name) => [name, emptyStoreState(name)]));
+    this.#states = new Map(boot.stores.names.map((name) => [name, createEmptyStoreState(name)]));
   }
 
   get(name: string): StoreState | undefined {
@@ -126,26 +126,28 @@ export class StoreIndexService {
     cluster,
     snapshots,
   }: Pick<EventData<'snapshots.forgotten'>, 'store' | 'cluster' | 'snapshots'>): void {
-    const { contents } = this.#states.get(name) ?? emptyStoreState(name);
+    const { contents } = this.#states.get(name) ?? createEmptyStoreState(name);
     const indexEntry = [...contents].find(([, indexedCluster]) => indexedCluster.cluster === cluster);
     if (indexEntry === undefined) return;
     const [folder, indexedCluster] = indexEntry;
     const removedIds = new Set(snapshots);
     const ids = indexedCluster.ids.filter((id) => !removedIds.has(id));
-    const newest = new Map([...indexedCluster.newest].filter(([id]) => !removedIds.has(id)));
+    const newestViews = new Map([...indexedCluster.newest].filter(([id]) => !removedIds.has(id)));
     // Retention never removes the newest snapshot, so an event that would remove all of them is ignored.
-    if (newest.size > 0)
-      this.#update(name, { contents: new Map([...contents, [folder, { ...indexedCluster, ids, newest }]]) });
+    if (newestViews.size > 0)
+      this.#update(name, {
+        contents: new Map([...contents, [folder, { ...indexedCluster, ids, newest: newestViews }]]),
+      });
   }
 
   /** Adopts another replica's scan results, and rescans only the folders that differ. */
   async adoptReplicaScan(name: string, report: ScanReport, signal: AbortSignal): Promise<void> {
     // There is nothing to compare until this replica has scanned the store once.
     if (this.#states.get(name)!.scannedAt === undefined) return;
-    const before = this.#lastReports.get(name);
+    const previousReport = this.#lastReports.get(name);
     // Ignore differences that are due to snapshots indexed here since the other replica's scan.
     const changedFolders = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
-      (folder) => before === undefined || report.ids[folder] !== before.ids[folder],
+      (folder) => previousReport === undefined || report.ids[folder] !== previousReport.ids[folder],
     );
     const { at, error, measures, endangeredBy } = report;
     if (error === undefined) await this.#rescanFolders(name, changedFolders, signal);
@@ -155,7 +157,7 @@ export class StoreIndexService {
       endangeredBy,
       ...(error === undefined ? { scannedAt: at } : {}),
     });
-    if (measures !== undefined && measures.at.getTime() !== before?.measures?.at.getTime()) {
+    if (measures !== undefined && measures.at.getTime() !== previousReport?.measures?.at.getTime()) {
       const contents = await this.#summarizeOlder(name, signal);
       const sizes = Object.entries(measures.folders).map(
         ([folder, [objects, keptBytes]]) => [folder, { objects, kept: keptBytes }] as const,
@@ -166,7 +168,7 @@ export class StoreIndexService {
       });
     }
     // Keep the old digests during an outage, so that the differences are scanned when the store is back.
-    this.#lastReports.set(name, error === undefined ? report : { ...report, ids: before?.ids ?? {} });
+    this.#lastReports.set(name, error === undefined ? report : { ...report, ids: previousReport?.ids ?? {} });
   }
 
   /**
@@ -184,10 +186,13 @@ export class StoreIndexService {
       ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
     ];
     const { ids, ...measures } = await measureStore(openedStore, snapshotsToCheck, signal);
-    const unreadable = [...this.#states.get(name)!.contents].filter(
-      ([, indexedCluster]) => unreadableIds(indexedCluster).length > 0,
+    const unreadableClusters = [...this.#states.get(name)!.contents].filter(
+      ([, indexedCluster]) => listUnreadableIds(indexedCluster).length > 0,
     );
-    const foldersToScan = [...this.#findChangedFolders(name, ids), ...unreadable.map(([folder]) => folder)];
+    const foldersToScan = [
+      ...this.#findChangedFolders(name, ids),
+      ...unreadableClusters.map(([folder]) => folder),
+    ];
     await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
     const contents =
       foldersToScan.length === 0
@@ -217,7 +222,7 @@ export class StoreIndexService {
     try {
       const openedStore = await this.#boot.stores.open(name, 'read');
       const startedAt = performance.now();
-      const { found, unfilled } = await scanStore(
+      const { found: folderScans, unfilled } = await scanStore(
         openedStore,
         this.#states.get(name)!.contents,
         choose,
@@ -233,15 +238,15 @@ export class StoreIndexService {
           ]),
         ),
       );
-      const contents = applyFolderScans(this.#states.get(name)!.contents, found, startedAt);
-      const at = new Date();
+      const contents = applyFolderScans(this.#states.get(name)!.contents, folderScans, startedAt);
+      const scanTime = new Date();
       const { id, storage } = openedStore.store;
       return this.#update(name, {
         id,
         lock: storage.lock?.requestedTerms,
         contents,
-        scannedAt: at,
-        checkedAt: at,
+        scannedAt: scanTime,
+        checkedAt: scanTime,
         error: undefined,
       });
     } catch (error) {
@@ -289,7 +294,7 @@ const ASKED_AT_ONCE = 16;
 const SEEK_AGAIN_MS = 5000;
 const NEVER = new AbortController().signal;
 
-function emptyStoreState(name: string): StoreState {
+function createEmptyStoreState(name: string): StoreState {
   return {
     name,
     id: undefined,
@@ -316,16 +321,20 @@ function toPublicError(error: unknown): { code: string; message: string; advice?
 /** The newest verified or imported snapshot of each cluster. */
 function listNewestVerified({ contents, incomplete }: StoreState): SnapshotLocation[] {
   return [...contents].flatMap(([folder, indexedCluster]) => {
-    const verified = findNewestVerified(indexedCluster, incomplete.get(folder));
-    const newest = findNewestImport(indexedCluster, incomplete.get(folder), verified) ?? verified;
-    return newest === undefined ? [] : [{ folder, id: newest.id }];
+    const newestVerified = findNewestVerified(indexedCluster, incomplete.get(folder));
+    const newestSnapshot =
+      findNewestImport(indexedCluster, incomplete.get(folder), newestVerified) ?? newestVerified;
+    return newestSnapshot === undefined ? [] : [{ folder, id: newestSnapshot.id }];
   });
 }
 
 function groupIdsByFolder(places: readonly SnapshotLocation[]): Map<string, Set<string>> {
-  const grouped = Map.groupBy(places, ({ folder }) => folder);
+  const placesByFolder = Map.groupBy(places, ({ folder }) => folder);
   return new Map(
-    [...grouped].map(([folder, folderSnapshots]) => [folder, new Set(folderSnapshots.map(({ id }) => id))]),
+    [...placesByFolder].map(([folder, folderSnapshots]) => [
+      folder,
+      new Set(folderSnapshots.map(({ id }) => id)),
+    ]),
   );
 }
 

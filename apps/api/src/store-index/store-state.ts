@@ -42,26 +42,29 @@ export interface OlderSnapshots {
 }
 
 /** The ids of the snapshots that are older than those in `newest`. */
-export function olderIds(scan: FolderScan): readonly string[] {
+export function listOlderIds(scan: FolderScan): readonly string[] {
   return scan.ids.slice(0, countOlderIds(scan));
 }
 
 function countOlderIds({ ids, newest }: FolderScan): number {
-  const [oldest] = newest.keys();
+  const [oldestId] = newest.keys();
   // `newest` is empty only if every record was tried and none was readable.
-  return oldest === undefined ? 0 : countBefore(ids, (id) => id < oldest);
+  return oldestId === undefined ? 0 : countBefore(ids, (id) => id < oldestId);
 }
 
 /** The ids of the records that are known to be unreadable. */
-export function unreadableIds(indexedCluster: ClusterSnapshots): readonly string[] {
-  const { ids, newest, older = NONE_OLDER } = indexedCluster;
+export function listUnreadableIds(indexedCluster: ClusterSnapshots): readonly string[] {
+  const { ids, newest: newestViews, older: olderSummary = NONE_OLDER } = indexedCluster;
   const recentIds = ids.slice(countOlderIds(indexedCluster));
-  return [...older.unreadable, ...recentIds.filter((id) => id > older.last && !newest.has(id))];
+  return [
+    ...olderSummary.unreadable,
+    ...recentIds.filter((id) => id > olderSummary.last && !newestViews.has(id)),
+  ];
 }
 
 /** The number of snapshots, without those known to be unreadable. */
 export function countReadable(indexedCluster: ClusterSnapshots): number {
-  return indexedCluster.ids.length - unreadableIds(indexedCluster).length;
+  return indexedCluster.ids.length - listUnreadableIds(indexedCluster).length;
 }
 
 /** The total size of the snapshot streams, in bytes. */
@@ -74,7 +77,7 @@ export function sumStreamedBytes({ newest, older = NONE_OLDER }: ClusterSnapshot
 const NONE_OLDER: OlderSnapshots = { last: '', streamed: 0, unreadable: [] };
 
 export function hasSnapshot(indexedCluster: ClusterSnapshots, id: string): boolean {
-  return includesSorted(indexedCluster.ids, id) && !unreadableIds(indexedCluster).includes(id);
+  return includesSorted(indexedCluster.ids, id) && !listUnreadableIds(indexedCluster).includes(id);
 }
 
 export function includesSorted(ids: readonly string[], id: string): boolean {
@@ -83,13 +86,13 @@ export function includesSorted(ids: readonly string[], id: string): boolean {
 
 /** Binary search for the number of leading items for which `isBefore` is true. */
 export function countBefore(sorted: readonly string[], isBefore: (each: string) => boolean): number {
-  let [from, to] = [0, sorted.length];
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if (isBefore(sorted[middle]!)) from = middle + 1;
-    else to = middle;
+  let [lowIndex, highIndex] = [0, sorted.length];
+  while (lowIndex < highIndex) {
+    const middle = (lowIndex + highIndex) >> 1;
+    if (isBefore(sorted[middle]!)) lowIndex = middle + 1;
+    else highIndex = middle;
   }
-  return from;
+  return lowIndex;
 }
 
 /** The indexed clusters of a store, by folder. It is immutable: each scan builds a new map. */
@@ -210,29 +213,35 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
   const folder = findFolder(state.contents, cluster);
   if (folder === undefined) return { ...UNKNOWN, snapshots: 0 };
   const indexedCluster = state.contents.get(folder)!;
-  const incomplete = [...(state.incomplete.get(folder) ?? [])];
+  const incompleteSnapshots = [...(state.incomplete.get(folder) ?? [])];
   const findings = state.measures?.findings[folder];
-  const excluded = new Set([...incomplete, ...(findings?.forgotten ?? [])]);
-  const newestProven = findNewestVerified(indexedCluster, excluded);
+  const excludedIds = new Set([...incompleteSnapshots, ...(findings?.forgotten ?? [])]);
+  const newestProven = findNewestVerified(indexedCluster, excludedIds);
   // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
   const isOverruled =
-    findings !== undefined && indexedCluster.latest !== undefined && excluded.has(indexedCluster.latest.id);
-  const newest = isOverruled ? indexedCluster.newest.get(findings.latest ?? '') : indexedCluster.latest;
-  const restorable = findNewestImport(indexedCluster, excluded, newestProven) ?? newestProven;
+    findings !== undefined &&
+    indexedCluster.latest !== undefined &&
+    excludedIds.has(indexedCluster.latest.id);
+  const newestSnapshot = isOverruled
+    ? indexedCluster.newest.get(findings.latest ?? '')
+    : indexedCluster.latest;
+  const restorableSnapshot = findNewestImport(indexedCluster, excludedIds, newestProven) ?? newestProven;
   const isKnown =
-    restorable !== undefined || indexedCluster.older !== undefined || olderIds(indexedCluster).length === 0;
+    restorableSnapshot !== undefined ||
+    indexedCluster.older !== undefined ||
+    listOlderIds(indexedCluster).length === 0;
   return {
-    newest,
-    incomplete: incomplete.filter(
-      (id) => id > (restorable?.id ?? '') && findings?.forgotten.includes(id) !== true,
+    newest: newestSnapshot,
+    incomplete: incompleteSnapshots.filter(
+      (id) => id > (restorableSnapshot?.id ?? '') && findings?.forgotten.includes(id) !== true,
     ),
     revoked: [...indexedCluster.newest.values()]
-      .filter(({ id, endedKeys }) => endedKeys === true && !excluded.has(id))
+      .filter(({ id, endedKeys }) => endedKeys === true && !excludedIds.has(id))
       .map(({ id }) => id),
-    findings: findings?.latest === newest?.id ? findings : undefined,
+    findings: findings?.latest === newestSnapshot?.id ? findings : undefined,
     silentFollower: findings?.silentFollower,
     newestProven,
-    restorable,
+    restorable: restorableSnapshot,
     snapshots: isKnown ? countReadable(indexedCluster) : undefined,
   };
 }
@@ -257,11 +266,13 @@ export function findNewestVerified(
   { newest, latest, older, lastVerified }: ClusterSnapshots,
   incomplete: ReadonlySet<string> | undefined,
 ): SnapshotView | undefined {
-  const counting = [older?.newestProven, lastVerified, ...newest.values()].filter(
+  const verifiedViews = [older?.newestProven, lastVerified, ...newest.values()].filter(
     (view) => view?.proof === 'proven' && incomplete?.has(view.id) !== true,
   );
   // A snapshot dated after the latest has a wrong date, and must not hide that backups have stopped.
-  return counting.findLast((view) => latest === undefined || view!.id <= latest.id) ?? counting.at(-1);
+  return (
+    verifiedViews.findLast((view) => latest === undefined || view!.id <= latest.id) ?? verifiedViews.at(-1)
+  );
 }
 
 /**
@@ -275,10 +286,10 @@ export function sumSizes(
   if (measures === undefined) return undefined;
   const isCounted = (folder: string): boolean => onlyFolders === undefined || onlyFolders.has(folder);
   const sizes = { snapshots: 0, streamed: 0, kept: 0, objects: 0 };
-  for (const [folder, { objects, kept }] of measures.folders) {
+  for (const [folder, { objects, kept: keptBytes }] of measures.folders) {
     if (!isCounted(folder)) continue;
     sizes.objects += objects;
-    sizes.kept += kept;
+    sizes.kept += keptBytes;
   }
   for (const [folder, indexedCluster] of measures.contents) {
     if (!isCounted(folder)) continue;

@@ -8,7 +8,7 @@ import { readSnapshotView } from './read-snapshot-list-entry.ts';
 import {
   type ClusterSnapshots,
   countBefore,
-  olderIds,
+  listOlderIds,
   type OlderSnapshots,
   type StoreContents,
 } from './store-state.ts';
@@ -40,7 +40,7 @@ export async function summarizeOlderSnapshots(
   const key = keys.schedule(redis.prefix, `older/${openedStore.config.name}`);
   const counts = new Map<string, OlderSnapshots>();
   for (const [folder, indexedCluster] of contents) {
-    if (olderIds(indexedCluster).length === 0) continue;
+    if (listOlderIds(indexedCluster).length === 0) continue;
     const cachedJson = await orRedisError(redis.client.hget(key, folder));
     const summary = await extendSummary(
       openedStore,
@@ -70,24 +70,24 @@ async function extendSummary(
     0,
     countBefore(indexedCluster.ids, (id) => id <= cachedSummary.last),
   );
-  const from = digestCoveredIds(coveredIds) === cachedSummary.digest ? cachedSummary : EMPTY_SUMMARY;
-  const allOlderIds = olderIds(indexedCluster);
-  const uncoveredIds = allOlderIds.slice(countBefore(allOlderIds, (id) => id <= from.last));
-  let { streamed, newestProven } = from;
-  const unreadable: string[] = [];
-  await mapConcurrently([...from.unreadable, ...uncoveredIds], READS_AT_ONCE, async (id) => {
+  const baseSummary = digestCoveredIds(coveredIds) === cachedSummary.digest ? cachedSummary : EMPTY_SUMMARY;
+  const allOlderIds = listOlderIds(indexedCluster);
+  const uncoveredIds = allOlderIds.slice(countBefore(allOlderIds, (id) => id <= baseSummary.last));
+  let { streamed, newestProven } = baseSummary;
+  const unreadableIds: string[] = [];
+  await mapConcurrently([...baseSummary.unreadable, ...uncoveredIds], READS_AT_ONCE, async (id) => {
     signal.throwIfAborted();
     const view = await readSnapshotView(openedStore, folder, id);
-    if (view === undefined) unreadable.push(id);
+    if (view === undefined) unreadableIds.push(id);
     else streamed += view.bytes.stream;
     if (view?.proof === 'proven' && id > (newestProven?.id ?? '')) newestProven = view;
   });
-  const last = uncoveredIds.at(-1);
+  const lastId = uncoveredIds.at(-1);
   const coverage =
-    last === undefined
-      ? { last: from.last, digest: from.digest }
-      : { last, digest: digestCoveredIds(allOlderIds) };
-  return { ...coverage, streamed, unreadable: unreadable.sort(), ...(newestProven && { newestProven }) };
+    lastId === undefined
+      ? { last: baseSummary.last, digest: baseSummary.digest }
+      : { last: lastId, digest: digestCoveredIds(allOlderIds) };
+  return { ...coverage, streamed, unreadable: unreadableIds.sort(), ...(newestProven && { newestProven }) };
 }
 
 function parseCachedSummary(text: string | null): CachedSummary {

@@ -3,7 +3,7 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/stores.ts';
 import { type GrowthView, type StoreView } from '../contract/routes/stores.ts';
-import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import type { Page } from '../http/pagination.ts';
 import { StoresService } from './stores.service.ts';
 
@@ -16,7 +16,7 @@ export class StoresController {
     @Input() { query }: InputOf<typeof routes.listStores>,
     @Caller() caller: Principal,
   ): Promise<Answer<Page<StoreView>>> {
-    return ok(await this.stores.list(caller, query));
+    return okResponse(await this.stores.list(caller, query));
   }
 
   @Operation(routes.readStore)
@@ -24,11 +24,11 @@ export class StoresController {
     @Input() { params }: InputOf<typeof routes.readStore>,
     @Caller() caller: Principal,
   ): Promise<Answer<StoreView>> {
-    return ok(await this.stores.read(caller, params.store));
+    return okResponse(await this.stores.read(caller, params.store));
   }
 
   @Operation(routes.readGrowth)
   async readGrowth(@Input() { params }: InputOf<typeof routes.readGrowth>): Promise<Answer<GrowthView>> {
-    return ok(await this.stores.readGrowth(params.store));
+    return okResponse(await this.stores.readGrowth(params.store));
   }
 }

@@ -7,7 +7,7 @@ import { CopiesService } from '../copies/copies.service.ts';
 import { type Page, type PageRequest, compareByKey, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type StoreState, countReadable, sumSizes, unreadableIds } from '../store-index/store-state.ts';
+import { type StoreState, countReadable, sumSizes, listUnreadableIds } from '../store-index/store-state.ts';
 import { describeRetentionRules } from '../maintenance/retention-rules.ts';
 
 /** Reports the state, contents and growth of stores. */
@@ -86,7 +86,10 @@ export class StoresService {
       clusters: visibleClusters.length,
       snapshots: visibleClusters.reduce((sum, [, indexedCluster]) => sum + countReadable(indexedCluster), 0),
       unreadable: isAll
-        ? visibleClusters.reduce((sum, [, indexedCluster]) => sum + unreadableIds(indexedCluster).length, 0)
+        ? visibleClusters.reduce(
+            (sum, [, indexedCluster]) => sum + listUnreadableIds(indexedCluster).length,
+            0,
+          )
         : 0,
       sizes: sumSizes(state, isAll ? undefined : new Set(visibleClusters.map(([folder]) => folder))),
       ...(isAll

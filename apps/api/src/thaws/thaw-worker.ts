@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { clusterById, isSameMac, type KeyRing, computeMac } from '@etcd-kloset/kloset';
 import { type Boot, PlatformError } from '@etcd-kloset/platform';
-import { chunksToRead, planThaw, thaw } from '@etcd-kloset/restore';
+import { listChunksToRead, planThaw, thaw } from '@etcd-kloset/restore';
 import { DelayedError, type Job, type Worker } from 'bullmq';
 import { startWorker } from '../queues/queues.ts';
 
@@ -39,15 +39,15 @@ async function pollThaw(
   const { store: name, cluster: clusterName, folder, snapshot, tier, days, requestedAt, asked } = job.data;
   const { store, ring, storage } = await stores.open(name, 'read');
   const cluster = clusterById(store, ring, folder);
-  const neededChunks = await chunksToRead(cluster, snapshot);
-  const before = await planThaw(cluster, neededChunks, { signal });
+  const neededChunks = await listChunksToRead(cluster, snapshot);
+  const initialPlan = await planThaw(cluster, neededChunks, { signal });
   if (isAuthenticThaw(ring, job.data)) {
-    await thaw(storage, before, { tier, days }, { signal, again: asked });
+    await thaw(storage, initialPlan, { tier, days }, { signal, again: asked });
     if (asked !== true) await markThawRequested(redis, job);
-  } else if (before.frozen.objects > 0) throw unauthenticatedThawError(job.data);
+  } else if (initialPlan.frozen.objects > 0) throw unauthenticatedThawError(job.data);
   const { hot, frozen, thawing, thawed } = await planThaw(cluster, neededChunks, { signal });
   if (frozen.objects + thawing.objects > 0) {
-    await job.moveToDelayed(Date.now() + pollingInterval(Date.now() - Date.parse(requestedAt)), token);
+    await job.moveToDelayed(Date.now() + computePollingInterval(Date.now() - Date.parse(requestedAt)), token);
     throw new DelayedError();
   }
   const result = { objects: hot.objects + thawed.objects, bytes: hot.bytes + thawed.bytes };
@@ -93,7 +93,7 @@ function unauthenticatedThawError({ snapshot }: ThawJob): PlatformError {
 }
 
 /** The polling interval grows with the time waited, because tiers take from minutes to days. */
-function pollingInterval(waitedMs: number): number {
+function computePollingInterval(waitedMs: number): number {
   return Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, waitedMs / 4));
 }
 

@@ -3,7 +3,7 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/thaws.ts';
 import type { ThawView } from '../contract/routes/thaws.ts';
-import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { ThawsService } from './thaws.service.ts';
 
 @Controller()
@@ -15,7 +15,7 @@ export class ThawsController {
     @Input() { params, query }: InputOf<typeof routes.planThaw>,
     @Caller() caller: Principal,
   ): Promise<Answer<ThawView>> {
-    return ok(await this.thaws.plan(caller, params.snapshot, query));
+    return okResponse(await this.thaws.plan(caller, params.snapshot, query));
   }
 
   @Operation(routes.thawSnapshot)
@@ -23,6 +23,6 @@ export class ThawsController {
     @Input() { params, query, body }: InputOf<typeof routes.thawSnapshot>,
     @Caller() caller: Principal,
   ): Promise<Answer<ThawView>> {
-    return accepted(await this.thaws.start(caller, params.snapshot, query, body));
+    return acceptedResponse(await this.thaws.start(caller, params.snapshot, query, body));
   }
 }

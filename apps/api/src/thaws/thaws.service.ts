@@ -9,7 +9,7 @@ import {
   thawJobId,
 } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
-import { type ThawPlan, estimateThaw, defaultPriceList, requireThawable } from '@etcd-kloset/restore';
+import { type ThawPlan, estimateThaw, getDefaultPriceList, requireThawable } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
@@ -89,7 +89,7 @@ async function buildThawView(
       const { refusedBy, requests, bytes, usual, cost } = estimateThaw(
         plan,
         { tier, days },
-        defaultPriceList(url),
+        getDefaultPriceList(url),
       );
       return {
         tier,

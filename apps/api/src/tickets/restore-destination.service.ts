@@ -51,9 +51,10 @@ export class RestoreDestinationService {
     const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
     const readLive = (connection: EtcdConnection): Promise<LiveAuthState> =>
       readLiveAuthState({ ...connection, ...timeouts, signal });
-    const live = destination === undefined ? UNKNOWN : await this.#ask(destination, readLive, () => UNKNOWN);
+    const liveAuthState =
+      destination === undefined ? UNKNOWN : await this.#ask(destination, readLive, () => UNKNOWN);
     const { store, ring } = await this.boot.stores.open(backups.store, 'decrypt');
-    return { users, live, destination: clusterByName(store, ring, backups.cluster) };
+    return { users, live: liveAuthState, destination: clusterByName(store, ring, backups.cluster) };
   }
 
   /** @returns the counts, or why they are unknown */

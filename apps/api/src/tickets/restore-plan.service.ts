@@ -1,7 +1,7 @@
 import { findDataLoss } from '@etcd-kloset/catalog';
 import { clusterByName, KlosetStoreError, readSummary } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
-import { type AuthenticationPlan, revisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
+import { type AuthenticationPlan, getRevisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { planRestore } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
@@ -41,7 +41,7 @@ export class RestorePlanService {
     // This fails if the API has no owner key.
     await this.boot.stores.open(store, 'decrypt');
     const destination = await this.destinations.find(caller, query.into);
-    const { free } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
+    const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
       const coldStorageWarnings = await requireThawed(this.boot, foundSnapshot);
       const { prefix, into, users = 'snapshot' } = query;
@@ -76,7 +76,7 @@ export class RestorePlanService {
         snapshot: foundSnapshot.id,
         snapshotTime: base.summary.time,
         labels: base.summary.labels,
-        revision: plan.revision ?? revisionRange(base.summary).to,
+        revision: plan.revision ?? getRevisionRange(base.summary).to,
         authentication: plan.authentication && describeAuthentication(plan.authentication, backups),
         changes: typeof changes === 'object' ? changes : undefined,
         writtenAt: plan.time?.toISOString(),
@@ -92,7 +92,7 @@ export class RestorePlanService {
         notes: [...plan.notes],
       };
     } finally {
-      free();
+      releaseSlot();
     }
   }
 

@@ -4,7 +4,7 @@ import { type Request, type Response } from 'express';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/restore-tickets.ts';
 import type { RestorePlanView, TicketView } from '../contract/routes/restore-tickets.ts';
-import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { abortOnClose } from '../http/stream-response.ts';
 import { RestorePlanService } from './restore-plan.service.ts';
 import { TicketsService } from './tickets.service.ts';
@@ -20,7 +20,7 @@ export class TicketsController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<RestorePlanView>> {
-    return ok(await this.plans.plan(caller, params.snapshot, query, abortOnClose(response)));
+    return okResponse(await this.plans.plan(caller, params.snapshot, query, abortOnClose(response)));
   }
 
   @Operation(routes.createTicket)
@@ -28,7 +28,7 @@ export class TicketsController {
     @Input() { params, body }: InputOf<typeof routes.createTicket>,
     @Caller() caller: Principal,
   ): Promise<Answer<TicketView>> {
-    return ok(await this.tickets.issue(caller, params.snapshot, body));
+    return okResponse(await this.tickets.issue(caller, params.snapshot, body));
   }
 
   @Operation(routes.downloadWithTicket)

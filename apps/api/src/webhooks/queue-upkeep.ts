@@ -5,7 +5,7 @@ import {
   retryDeadLetter,
   webhookQueue,
 } from '@etcd-kloset/jobs/internal';
-import { type Background, type Boot, keepRunning, type WebhookConfig } from '@etcd-kloset/platform';
+import { type Background, type Boot, startBackgroundLoop, type WebhookConfig } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type WebhookJobQueue, type WebhookQueues } from '../queues/webhook-queues.ts';
 
@@ -29,8 +29,8 @@ export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Pr
   const queueName = webhookQueue(id.slice(0, id.lastIndexOf('.')));
   const queue = (await webhooks.all()).find(({ name }) => name === queueName);
   // A dead letter from an earlier version is in the shared queue.
-  const isThere = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
-  await retryDeadLetter(isThere ? queue : webhooks.shared, id);
+  const isDeadLetter = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
+  await retryDeadLetter(isDeadLetter ? queue : webhooks.shared, id);
 }
 
 const HOUR_MS = 3_600_000;
@@ -44,7 +44,7 @@ export function removeUnusedWebhookQueues(
   queues: WebhookQueues,
 ): Background {
   let isFirst = true;
-  return keepRunning({ name: 'webhook queues', log, everyMs: HOUR_MS }, async (signal) => {
+  return startBackgroundLoop({ name: 'webhook queues', log, everyMs: HOUR_MS }, async (signal) => {
     const names = config.webhooks.map(({ name }) => name);
     await unlessAborted(registerWebhooks(redis, names), signal);
     // Skip the first round: after a day-long outage, other replicas may not have registered their webhooks
@@ -73,11 +73,11 @@ export async function removeUnregisteredQueues(
   { client, prefix }: RedisHandle,
   queues: Pick<WebhookQueues, 'of'>,
 ): Promise<string[]> {
-  const before = Date.now() - FORGOTTEN_AFTER_MS;
-  const forgotten = await orRedisError(client.zrangebyscore(keys.webhooks(prefix), '-inf', before));
-  for (const name of forgotten) {
+  const cutoffMs = Date.now() - FORGOTTEN_AFTER_MS;
+  const expiredWebhooks = await orRedisError(client.zrangebyscore(keys.webhooks(prefix), '-inf', cutoffMs));
+  for (const name of expiredWebhooks) {
     await orRedisError(queues.of(name).obliterate({ force: true }));
     await orRedisError(client.zrem(keys.webhooks(prefix), name));
   }
-  return forgotten;
+  return expiredWebhooks;
 }

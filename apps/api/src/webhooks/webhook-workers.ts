@@ -21,7 +21,7 @@ import {
 import {
   type Background,
   type Boot,
-  keepRunning,
+  startBackgroundLoop,
   findChannelSettings,
   type WebhookConfig,
   type FileNames,
@@ -76,12 +76,12 @@ export function openWebhookWorkers(
         createDeliveryProcessor(name, config, redis, queues),
       ]),
     ]);
-  const open = new Map<string, OpenWorker>();
+  const openWorkers = new Map<string, OpenWorker>();
   const drainingWorkers = new Set<Promise<void>>();
   let isStopped = false;
 
   function startQueueWorker(queue: string): void {
-    if (isStopped || open.has(queue)) return;
+    if (isStopped || openWorkers.has(queue)) return;
     const process = buildProcessors().get(queue);
     if (process === undefined) return;
     const { worker, unwatch } = startWorker(boot, redis, queue as Name, process);
@@ -95,33 +95,37 @@ export function openWebhookWorkers(
         );
       });
     });
-    open.set(queue, { worker: worker as Worker, unwatch, busyAt: performance.now() });
+    openWorkers.set(queue, { worker: worker as Worker, unwatch, busyAt: performance.now() });
   }
 
   function stopQueueWorker(queue: string, { worker, unwatch }: OpenWorker): void {
     // Remove the entry first, so that new events start a new worker while this one drains.
-    open.delete(queue);
+    openWorkers.delete(queue);
     unwatch();
     const drain = drainWorker(worker, config.limits.drain).finally(() => drainingWorkers.delete(drain));
     drainingWorkers.add(drain);
   }
 
-  const polling = keepRunning({ name: 'webhooks', log, everyMs: POLL_INTERVAL_MS }, async (signal) => {
-    const names = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
-    const busy = new Set<string>(await unlessAborted(queuesWithWork(redis, names), signal));
-    const now = performance.now();
-    for (const queue of busy) startQueueWorker(queue);
-    for (const [queue, worker] of open) {
-      if (busy.has(queue)) worker.busyAt = now;
-      else if (now - worker.busyAt > idleMs || !names.includes(queue as Name)) stopQueueWorker(queue, worker);
-    }
-  });
+  const pollingLoop = startBackgroundLoop(
+    { name: 'webhooks', log, everyMs: POLL_INTERVAL_MS },
+    async (signal) => {
+      const names = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
+      const busyQueues = new Set<string>(await unlessAborted(queuesWithWork(redis, names), signal));
+      const now = performance.now();
+      for (const queue of busyQueues) startQueueWorker(queue);
+      for (const [queue, worker] of openWorkers) {
+        if (busyQueues.has(queue)) worker.busyAt = now;
+        else if (now - worker.busyAt > idleMs || !names.includes(queue as Name))
+          stopQueueWorker(queue, worker);
+      }
+    },
+  );
   return {
     wake: (webhook) => startQueueWorker(webhookQueue(webhook)),
     async stop() {
       isStopped = true;
-      for (const [queue, worker] of open) stopQueueWorker(queue, worker);
-      await Promise.all([polling.stop(), ...drainingWorkers]);
+      for (const [queue, worker] of openWorkers) stopQueueWorker(queue, worker);
+      await Promise.all([pollingLoop.stop(), ...drainingWorkers]);
     },
   };
 }
@@ -212,14 +216,14 @@ export function forwardToWebhooks(
   clusterAccess: ClusterAccessService,
   fileNames: FileNames,
 ): Background {
-  return keepRunning({ name: 'webhooks', log, everyMs: 1000 }, (signal) =>
+  return startBackgroundLoop({ name: 'webhooks', log, everyMs: 1000 }, (signal) =>
     consumeEvents(redis, {
       group: GROUP,
       consumer: `${hostname()}-${process.pid}`,
       signal,
       async handler(event) {
         // A failure for one webhook must not keep the event from the others.
-        const forwarded = await Promise.allSettled([
+        const forwardResults = await Promise.allSettled([
           reportEvent(redis, event),
           ...config.webhooks.map(async (webhook) => {
             if (
@@ -233,8 +237,8 @@ export function forwardToWebhooks(
             workers.wake(webhook.name);
           }),
         ]);
-        const failed = forwarded.find(({ status }) => status === 'rejected');
-        if (failed?.status === 'rejected') throw failed.reason;
+        const firstFailure = forwardResults.find(({ status }) => status === 'rejected');
+        if (firstFailure?.status === 'rejected') throw firstFailure.reason;
       },
       onPoison: ({ event, error }) => {
         log.error('An event could not be forwarded to webhooks and will not be retried.', {

@@ -3,7 +3,7 @@ import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/events.ts';
 import { type DeadLetterView, type WebhookTestView, type WebhookView } from '../contract/routes/events.ts';
-import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import type { Page } from '../http/pagination.ts';
 import { WebhooksService } from './webhooks.service.ts';
 
@@ -15,7 +15,7 @@ export class WebhooksController {
   async listWebhooks(
     @Input() { query }: InputOf<typeof routes.listWebhooks>,
   ): Promise<Answer<Page<WebhookView>>> {
-    return ok(await this.webhooks.list(query));
+    return okResponse(await this.webhooks.list(query));
   }
 
   @Operation(routes.testWebhook)
@@ -23,14 +23,14 @@ export class WebhooksController {
     @Input() { params }: InputOf<typeof routes.testWebhook>,
     @Caller() caller: Principal,
   ): Promise<Answer<WebhookTestView>> {
-    return ok(await this.webhooks.sendTest(caller, params.webhook));
+    return okResponse(await this.webhooks.sendTest(caller, params.webhook));
   }
 
   @Operation(routes.listDeadLetters)
   async listDeadLetters(
     @Input() { query }: InputOf<typeof routes.listDeadLetters>,
   ): Promise<Answer<Page<DeadLetterView>>> {
-    return ok(await this.webhooks.listDeadLetters(query));
+    return okResponse(await this.webhooks.listDeadLetters(query));
   }
 
   @Operation(routes.retryDeadLetter)
@@ -38,6 +38,6 @@ export class WebhooksController {
     @Input() { params }: InputOf<typeof routes.retryDeadLetter>,
   ): Promise<Answer<undefined>> {
     await this.webhooks.retryDeadLetter(params.letter);
-    return accepted(undefined);
+    return acceptedResponse(undefined);
   }
 }

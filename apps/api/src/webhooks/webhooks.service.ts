@@ -129,8 +129,8 @@ async function listDeadLetters(
   { limit, cursor }: PageRequest,
 ): Promise<Page<DeadLetterView>> {
   const items: DeadLetterView[] = [];
-  const after = decodeCursor(cursor, position);
-  for await (const batch of iterateFinishedJobs(redis, await webhooks.all(), ['failed'], after)) {
+  const cursorPosition = decodeCursor(cursor, position);
+  for await (const batch of iterateFinishedJobs(redis, await webhooks.all(), ['failed'], cursorPosition)) {
     for (const { at, id, queue } of batch) {
       const letter = describeDeadLetter(await queue.getJob(id));
       if (letter === undefined) continue;

@@ -17,8 +17,8 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { issueWriterCredential, type KeyRing, writeCredentialFile } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
-import { encryptionTarget } from '@etcd-kloset/backup';
-import { crc32c, WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
+import { buildEncryptionTarget } from '@etcd-kloset/backup';
+import { crc32c, WorkerThreads, buildStagingAad, deriveStagingKey } from '@etcd-kloset/snapshot-io';
 import {
   configurationFrom,
   createLogger,
@@ -119,7 +119,7 @@ export class ChunkWorkerFixture {
       },
       { jobId: chunk.backup },
     );
-    const target = encryptionTarget({ ring: owner, id: cluster });
+    const target = buildEncryptionTarget({ ring: owner, id: cluster });
     const packing = new WorkerThreads(1);
     const bytes = await packing.packChunk({
       chunk: {
@@ -131,8 +131,8 @@ export class ChunkWorkerFixture {
         target,
         level: 1,
       },
-      key: stagingKey(owner, cluster),
-      aad: stagingAad({ ...chunk, kind: 'chunk' }),
+      key: deriveStagingKey(owner, cluster),
+      aad: buildStagingAad({ ...chunk, kind: 'chunk' }),
     });
     await packing.close();
     await this.staging.beginAttempt(chunk.backup, chunk.attempt, 'main');

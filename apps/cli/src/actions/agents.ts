@@ -8,13 +8,13 @@ import { createSetupOperations } from '../setup/host-operations.ts';
 import { UsageError } from '../usage-error.ts';
 
 export const recoverAgent: Action<typeof agentOptions> = (invocation) =>
-  serve('recover', createHostOperations, invocation);
+  serveOperations('recover', createHostOperations, invocation);
 
 export const setupAgent: Action<typeof agentOptions> = (invocation) =>
-  serve('setup', createSetupOperations, invocation);
+  serveOperations('setup', createSetupOperations, invocation);
 
 /** Serves the requests on standard input until the connection ends. */
-async function serve(
+async function serveOperations(
   command: string,
   createOperations: Parameters<typeof serveAgent>[0],
   { options, signal }: Invocation<typeof agentOptions>,

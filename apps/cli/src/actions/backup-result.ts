@@ -2,7 +2,7 @@ import { type TimedStage } from '@etcd-kloset/snapshot-io';
 import { encryptionNotes } from '@etcd-kloset/restore';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ExitCode } from '../commands/command.ts';
-import { snapshotDocument } from '../output/snapshot-json.ts';
+import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { type Report } from '../output/report.ts';
 import { formatStoredSnapshot, formatSnapshotTitle } from '../output/snapshot-text.ts';
 import { UsageError } from '../usage-error.ts';
@@ -36,7 +36,7 @@ export function reportBackupResult(
 ): ExitCode {
   noteKubernetesEncryption(summary, report);
   report.answer(
-    { ...snapshotDocument(summary), stages },
+    { ...toSnapshotDocument(summary), stages },
     () => formatStoredSnapshot(summary),
     () => formatSnapshotTitle(summary),
   );

@@ -1,7 +1,7 @@
 import { type CheckResult, isIndexId, parseObjectName, STORE_FILE } from '@etcd-kloset/kloset';
 import { shellCommand } from '../output/shell-command.ts';
 import { plural } from '../output/format.ts';
-import { storeArguments } from '../store/open-keys-from-options.ts';
+import { buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
 /** The kinds of object that a backup stores again if they are missing or recorded as corrupt. */
@@ -47,14 +47,14 @@ export function listRepairSteps(
   }
   const changeLogSteps = listChangeLogSteps(generalProblems, store);
   if (snapshotProblems.length === 0) return [...steps, ...changeLogSteps];
-  const broken = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
+  const damagedSnapshots = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
   if (snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind))) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
     const isUnknown =
       !isNoted && snapshotProblems.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
     if (isUnknown && noted.length === 0) {
       steps.push(
-        `Record the damage, or the next backup will reuse the corrupt objects: ${commandForStore('check', store)} --key-file FILE`,
+        `Record the damage, or the next backup will reuse the corrupt objects: ${buildCommandForStore('check', store)} --key-file FILE`,
       );
     }
     steps.push(
@@ -62,21 +62,23 @@ export function listRepairSteps(
     );
   }
   if (snapshotProblems.some(({ kind }) => kind !== 'key')) {
-    const subject = broken.size === 0 ? 'the damage' : plural(broken.size, 'older snapshot');
+    const subject =
+      damagedSnapshots.size === 0 ? 'the damage' : plural(damagedSnapshots.size, 'older snapshot');
     const keylessCheckNote = isNoted
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(
-      `Then repair ${subject}: \`${commandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
+      `Then repair ${subject}: \`${buildCommandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
     );
     return [...steps, ...changeLogSteps];
   }
-  const subject = broken.size === 0 ? 'The damaged objects' : plural(broken.size, 'older snapshot');
-  const damaged = snapshotProblems.some(({ problem }) => problem !== 'missing')
+  const subject =
+    damagedSnapshots.size === 0 ? 'The damaged objects' : plural(damagedSnapshots.size, 'older snapshot');
+  const corruptionAdvice = snapshotProblems.some(({ problem }) => problem !== 'missing')
     ? 'delete the corrupt objects here, then run '
     : '';
   steps.push(
-    `${subject} can be restored from a copy of this store, if there is one: ${damaged}${shellCommand([PROGRAM, 'copy', '--from'])} COPY ${shellCommand(['--to', storeArguments(store)[1]!])}`,
+    `${subject} can be restored from a copy of this store, if there is one: ${corruptionAdvice}${shellCommand([PROGRAM, 'copy', '--from'])} COPY ${shellCommand(['--to', buildStoreArguments(store)[1]!])}`,
   );
   return [...steps, ...changeLogSteps];
 }
@@ -84,7 +86,7 @@ export function listRepairSteps(
 function listChangeLogSteps(problems: CheckResult['problems'], store: string): string[] {
   const damagedObjects = problems.filter(({ kind }) => kind === 'followed');
   if (damagedObjects.length === 0) return [];
-  const command = `${commandForStore('repair', store)} --key-file FILE`;
+  const command = `${buildCommandForStore('repair', store)} --key-file FILE`;
   return [
     damagedObjects.every(({ object }) => isIndexId(parseObjectName(object).id))
       ? `Remove the damaged indexes, which the next prune writes again: ${command}`
@@ -92,11 +94,11 @@ function listChangeLogSteps(problems: CheckResult['problems'], store: string): s
   ];
 }
 
-function commandForStore(name: string, store: string): string {
-  return shellCommand([PROGRAM, name, ...storeArguments(store)]);
+function buildCommandForStore(name: string, store: string): string {
+  return shellCommand([PROGRAM, name, ...buildStoreArguments(store)]);
 }
 
 /** Returns the word to print for a problem. Reports and `--json` keep the stored value. */
-export function problemLabel(problem: string): string {
+export function formatProblemLabel(problem: string): string {
   return problem === 'rotten' ? 'corrupt' : problem; // wording: released
 }

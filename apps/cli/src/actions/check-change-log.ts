@@ -18,8 +18,8 @@ export async function verifyChangeLogs(
 ): Promise<ReadonlyMap<string, readonly ChangeLogReport[]>> {
   const results = new Map<string, readonly ChangeLogReport[]>();
   if (ring === undefined || options.readData !== true) return results;
-  const withChangeLog = await listClustersWithChangeLog({ storage });
-  if (withChangeLog === undefined || withChangeLog.size === 0) return results;
+  const clustersWithChangeLog = await listClustersWithChangeLog({ storage });
+  if (clustersWithChangeLog === undefined || clustersWithChangeLog.size === 0) return results;
   // The check itself reports objects that cannot be read.
   const clusters = await ignoreObjectError(
     listClusters({ storage, id: ring.store, created: '' }, ring),
@@ -27,18 +27,18 @@ export async function verifyChangeLogs(
   );
   for (const { name, cluster } of clusters ?? []) {
     const isSelected = options.cluster === undefined || [name, cluster.id].includes(options.cluster);
-    if (!isSelected || !withChangeLog.has(cluster.id)) continue;
-    const verify = async (): Promise<readonly ChangeLogReport[]> =>
+    if (!isSelected || !clustersWithChangeLog.has(cluster.id)) continue;
+    const runVerification = async (): Promise<readonly ChangeLogReport[]> =>
       verifyAllChangeLogs(cluster, await readSnapshotCatalog(cluster), signal);
-    results.set(cluster.id, (await ignoreObjectError(verify(), signal)) ?? []);
+    results.set(cluster.id, (await ignoreObjectError(runVerification(), signal)) ?? []);
   }
   return results;
 }
 
 export function describeChangeLogResult({ snapshot, status, verifiedUpTo }: ChangeLogReport): string {
-  const upTo =
+  const verificationText =
     verifiedUpTo === undefined
       ? 'is not verified'
       : `is verified up to revision ${formatCount(verifiedUpTo)}`;
-  return `The change log after snapshot ${snapshot} ${upTo}${status === 'mismatch' ? ", and then differs from etcd's hash" : ''}.`;
+  return `The change log after snapshot ${snapshot} ${verificationText}${status === 'mismatch' ? ", and then differs from etcd's hash" : ''}.`;
 }

@@ -13,7 +13,7 @@ import { formatBytes, formatTime, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { openGivenKey } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
-import { problemLabel } from './check-advice.ts';
+import { formatProblemLabel } from './check-advice.ts';
 
 /** The check reports of one cluster, newest first. Empty if no check has saved one. */
 interface Reports {
@@ -43,13 +43,13 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
       const clusterReports: Reports[] = [];
       for (const { cluster, name } of await listClusters(store, ring)) {
         if (requestedCluster !== undefined && name.normalize('NFC') !== requestedCluster) continue;
-        const last = await readLastCheckReport(
+        const lastReport = await readLastCheckReport(
           cluster,
           (await listClusterObjects(cluster, signal)).markers.report,
         );
-        const reports = last === undefined ? [] : [last];
+        const reports = lastReport === undefined ? [] : [lastReport];
         if (requestedCluster !== undefined) {
-          for (const id of last?.earlier.slice(0, MAX_REPORTS_SHOWN - 1) ?? []) {
+          for (const id of lastReport?.earlier.slice(0, MAX_REPORTS_SHOWN - 1) ?? []) {
             const earlierReport = await readCheckReport(cluster, id);
             if (earlierReport !== undefined) reports.push(earlierReport);
           }
@@ -114,7 +114,7 @@ function formatCheckReports(clusters: readonly Reports[]): string {
     ),
     ...reportedProblems.map(
       ({ object, problem, snapshots }) =>
-        `${problemLabel(problem)}: ${object}, needed by ${plural(snapshots, 'snapshot')}`,
+        `${formatProblemLabel(problem)}: ${object}, needed by ${plural(snapshots, 'snapshot')}`,
     ),
   ].join('\n');
 }

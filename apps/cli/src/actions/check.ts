@@ -18,13 +18,13 @@ import { type Storage } from '@etcd-kloset/storage';
 import { type checkOptions } from '../commands/check.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type LocksDocument, formatLocks, testObjectLocks } from '../store/object-locks.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { formatBytes, plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey, openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import {
-  serverCapabilitiesDocument,
+  toServerCapabilitiesDocument,
   type ServerDocument,
   formatServerCapabilities,
   withStorage,
@@ -32,7 +32,7 @@ import {
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { UsageError } from '../usage-error.ts';
 import { showLastChecks } from './check-show-saved-reports.ts';
-import { listRepairSteps, problemLabel } from './check-advice.ts';
+import { listRepairSteps, formatProblemLabel } from './check-advice.ts';
 import { describeChangeLogResult, verifyChangeLogs } from './check-change-log.ts';
 
 type CheckInvocation = Invocation<typeof checkOptions>;
@@ -52,8 +52,8 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         if (pendingThaw !== undefined) return pendingThaw;
       }
       // The lock test mostly waits for a few seconds, so it runs alongside the check.
-      const trying = testObjectLocks(storage, { report, signal, isNew: false });
-      trying.catch(() => undefined);
+      const lockTest = testObjectLocks(storage, { report, signal, isNew: false });
+      lockTest.catch(() => undefined);
       const changeLogs = await verifyChangeLogs(storage, ring, invocation);
       const checkResult = await checkStore(
         { storage },
@@ -76,8 +76,8 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         verified: [...changeLogs.values()].flatMap((results) =>
           results.filter((each, index) => each.status === 'mismatch' || index === results.length - 1),
         ),
-        locks: await trying,
-        server: serverCapabilitiesDocument(storage),
+        locks: await lockTest,
+        server: toServerCapabilitiesDocument(storage),
         withKey: ring !== undefined,
         names:
           checkResult.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
@@ -87,7 +87,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
   if (typeof checkOutcome === 'number') return checkOutcome;
   const { result, verified, locks, server, withKey, names } = checkOutcome;
   result.warnings.forEach(report.warn);
-  const next = listRepairSteps(result, options.store, withKey && options.saveReport !== false);
+  const followUpSteps = listRepairSteps(result, options.store, withKey && options.saveReport !== false);
   const mismatches = verified.filter(({ status }) => status === 'mismatch');
   for (const { snapshot, reason } of mismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);
@@ -98,10 +98,18 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     verifiedUpTo,
   }));
   report.answer(
-    { readData, ...checkDocument(result, names), sound: isIntact, changeLog, locks, next, server },
+    {
+      readData,
+      ...checkDocument(result, names),
+      sound: isIntact,
+      changeLog,
+      locks,
+      next: followUpSteps,
+      server,
+    },
     () =>
       [
-        formatCheckResult(result, names, { readData, withKey, locks, next, server }),
+        formatCheckResult(result, names, { readData, withKey, locks, next: followUpSteps, server }),
         ...verified.map(describeChangeLogResult),
       ].join('\n'),
   );
@@ -122,20 +130,20 @@ function chooseReadScope({
 
 /** @throws UsageError */
 function requireCompatibleOptions({ options }: CheckInvocation): void {
-  const isGiven = { ...options, readAllWithin: options.readAllWithin !== undefined };
-  const exclusive = [
+  const givenOptions = { ...options, readAllWithin: options.readAllWithin !== undefined };
+  const exclusivePairs = [
     ['quick', 'readAllWithin'],
     ['quick', 'readData'],
     ['last', 'quick'],
     ['last', 'readAllWithin'],
     ['last', 'readData'],
   ] as const;
-  const conflictingPair = exclusive.find(
-    ([first, second]) => isGiven[first] === true && isGiven[second] === true,
+  const conflictingPair = exclusivePairs.find(
+    ([first, second]) => givenOptions[first] === true && givenOptions[second] === true,
   );
   if (conflictingPair === undefined) return;
-  const [first, second] = conflictingPair.map(flagName);
-  throw new UsageError(`${first} and ${second} exclude each other.`, 'Give one of them.');
+  const [firstFlag, secondFlag] = conflictingPair.map(toFlagName);
+  throw new UsageError(`${firstFlag} and ${secondFlag} exclude each other.`, 'Give one of them.');
 }
 
 /**
@@ -182,9 +190,9 @@ async function openKeyIfPossible(
 ): Promise<KeyRing | undefined> {
   const keyContext = { given: options, sourceOf, environment, report, signal };
   // The check itself reports objects that were read from older versions.
-  const opening = buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report });
+  const openingOptions = buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report });
   const openWithoutWarnings = (): Promise<Store> =>
-    openStore(storage, { ...opening, onRecovered: () => undefined });
+    openStore(storage, { ...openingOptions, onRecovered: () => undefined });
   if (options.readData === true) return openGivenKey(await openWithoutWarnings(), 'decrypt', keyContext);
   try {
     const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', keyContext);
@@ -292,7 +300,7 @@ function formatCheckResult(
       : `${objectScope} (without a key)`;
   return [
     ...problems.flatMap(({ object, problem, message, neededBy, cluster }) => [
-      `${problemLabel(problem)}: ${object}${formatClusterSuffix(cluster, names)}`,
+      `${formatProblemLabel(problem)}: ${object}${formatClusterSuffix(cluster, names)}`,
       `  ${stripObjectName(message, object)}`,
       ...(problem === 'endangered' ? [] : [`  ${describeNeed(object, neededBy)}`]),
     ]),

@@ -1,11 +1,11 @@
 import { shownCommands } from '../commands/all-commands.ts';
 import { type Action } from '../commands/command.ts';
 import { type completionOptions } from '../commands/completion.ts';
-import { bashCompletion, fishCompletion, zshCompletion } from '../completion/scripts.ts';
+import { buildBashCompletion, buildFishCompletion, buildZshCompletion } from '../completion/scripts.ts';
 import { describeCommands } from '../completion/describe-commands.ts';
 import { UsageError } from '../usage-error.ts';
 
-const SHELLS = { bash: bashCompletion, zsh: zshCompletion, fish: fishCompletion } as const;
+const SHELLS = { bash: buildBashCompletion, zsh: buildZshCompletion, fish: buildFishCompletion } as const;
 
 export const printCompletionScript: Action<typeof completionOptions> = ({ arguments: [shell], report }) => {
   if (shell === undefined || !Object.hasOwn(SHELLS, shell)) {

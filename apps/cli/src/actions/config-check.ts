@@ -31,7 +31,7 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     const { problems, context, message, advice = '' } = config;
     // --json: if the configuration is invalid
     report.answer(
-      { ok: false, file: context['file'] ?? null, problems: problems.map(problemDocument), reached: [] },
+      { ok: false, file: context['file'] ?? null, problems: problems.map(toProblemDocument), reached: [] },
       () => `${message}\n${advice}`,
     );
     return 1;
@@ -49,11 +49,16 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     options.connect === true
       ? await checkDependencies(config, { environment, onWarning: report.warn, signal })
       : [];
-  const failed = dependencyResults.filter(({ error }) => error !== undefined);
+  const failedDependencies = dependencyResults.filter(({ error }) => error !== undefined);
   const file = path.resolve(config.file);
   // --json: if it is valid
   report.answer(
-    { ok: failed.length === 0, file, problems: [], reached: dependencyResults.map(connectionDocument) },
+    {
+      ok: failedDependencies.length === 0,
+      file,
+      problems: [],
+      reached: dependencyResults.map(toConnectionDocument),
+    },
     () => {
       const { stores, clusters, api, webhooks } = config;
       const counts = [
@@ -67,7 +72,7 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
       );
     },
   );
-  return failed.length === 0 ? 0 : 1;
+  return failedDependencies.length === 0 ? 0 : 1;
 };
 
 function missingConfigError(): CliError {
@@ -76,11 +81,11 @@ function missingConfigError(): CliError {
   });
 }
 
-function problemDocument({ path: at, line, column, message }: PlatformError['problems'][number]) {
+function toProblemDocument({ path: at, line, column, message }: PlatformError['problems'][number]) {
   return { path: at, line: line ?? null, column: column ?? null, message };
 }
 
-function connectionDocument({ kind, name, error }: DependencyResult) {
+function toConnectionDocument({ kind, name, error }: DependencyResult) {
   return {
     kind,
     name: name ?? null,

@@ -12,7 +12,7 @@ import { mergePlans, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type copyOptions } from '../commands/copy.ts';
 import { chooseSnapshots, type ClusterSnapshots, sortLatestLast } from '../copy/choose-snapshots.ts';
-import { type CopyOutcome, outcomeDocument, type SnapshotOutcome } from '../copy/copy-outcome.ts';
+import { type CopyOutcome, toOutcomeDocument, type SnapshotOutcome } from '../copy/copy-outcome.ts';
 import { copyWithReencryption } from '../copy/copy-reencrypted.ts';
 import { type ClusterChunks, copyWithSameKeys, type CopyWork } from '../copy/copy-same-keys.ts';
 import { openCopyKeys, withSourceAndDestination } from '../copy/open-stores.ts';
@@ -54,12 +54,14 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
   const { outcome, from, to } = copyResult;
   // Chunks are in cold storage, and the retrieval plan has been printed.
   if (typeof outcome === 'number') return outcome;
-  const failed = outcome.snapshots.filter(({ state }) => state === 'failed');
-  for (const { snapshot, error } of failed) {
+  const failedSnapshots = outcome.snapshots.filter(({ state }) => state === 'failed');
+  for (const { snapshot, error } of failedSnapshots) {
     report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
   }
-  report.answer(outcomeDocument(outcome, { from, to, dryRun }), () => formatCopyResult(outcome, to));
-  return failed.length + (outcome.followedIgnored ?? 0) === 0 && !outcome.changeLogIncomplete ? 0 : 1;
+  report.answer(toOutcomeDocument(outcome, { from, to, dryRun }), () => formatCopyResult(outcome, to));
+  return failedSnapshots.length + (outcome.followedIgnored ?? 0) === 0 && !outcome.changeLogIncomplete
+    ? 0
+    : 1;
 };
 
 function buildThawRequest(
@@ -129,21 +131,24 @@ function formatCopyResult(outcome: CopyOutcome, to: string): string {
       ? ''
       : `: ${plural(objects, 'object')}, ${formatBytes(bytes)}`;
   const detail = keys === 'same' ? amount : ', re-encrypted';
-  const [missing, presentCount, copied, failed] = [
+  const [missingSnapshots, presentCount, copiedSnapshots, failedSnapshots] = [
     filterByState('missing'),
     filterByState('present').length,
     filterByState('copied').length,
     filterByState('failed').length,
   ];
   return [
-    ...(missing.length > 0
-      ? [formatSnapshotTable(missing), `would copy ${plural(missing.length, 'snapshot')} to ${to}${amount}`]
+    ...(missingSnapshots.length > 0
+      ? [
+          formatSnapshotTable(missingSnapshots),
+          `would copy ${plural(missingSnapshots.length, 'snapshot')} to ${to}${amount}`,
+        ]
       : []),
-    ...(copied > 0 ? [`copied ${plural(copied, 'snapshot')} to ${to}${detail}`] : []),
+    ...(copiedSnapshots > 0 ? [`copied ${plural(copiedSnapshots, 'snapshot')} to ${to}${detail}`] : []),
     ...(followed > 0 ? [`change log: ${plural(followed, 'new object')}`] : []),
     ...(presentCount > 0 ? [`${plural(presentCount, 'snapshot')} already in the destination`] : []),
     ...(snapshots.length === 0 ? ['no snapshot matches: nothing was copied'] : []),
-    ...(failed > 0 ? [`${plural(failed, 'snapshot')} could NOT be copied: see above`] : []),
+    ...(failedSnapshots > 0 ? [`${plural(failedSnapshots, 'snapshot')} could NOT be copied: see above`] : []),
     ...(changeLogIncomplete
       ? ['part of the change log could NOT be copied: see above, and run `etcd-kloset check` on the source']
       : []),

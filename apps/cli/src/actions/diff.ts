@@ -2,7 +2,7 @@ import { toJson, type ValueDecryptor } from '@etcd-kloset/kubernetes';
 import {
   toTextOrBase64Field,
   type Change,
-  changesBetween,
+  iterateChangesBetween,
   type ChangesOptions,
   listChunksForEntries,
   listEntriesForNameLookup,
@@ -19,7 +19,7 @@ import {
   formatKind,
   formatKeyName,
   diffLineStyle,
-  valueDocument,
+  toValueDocument,
 } from '../output/value-diff.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
@@ -31,9 +31,13 @@ import { type OpenedSide, withDiffSides } from '../store/diff-sides.ts';
 type DiffInvocation = Invocation<typeof diffOptions>;
 
 export const diff: Action<typeof diffOptions> = async (invocation) => {
-  const [a, b, prefixArgument] = invocation.arguments as [string, string, string | undefined];
-  return withDiffSides(invocation, [a, b], async (sides) => {
-    const [before, after] = sides as [OpenedSide, OpenedSide];
+  const [firstReference, secondReference, prefixArgument] = invocation.arguments as [
+    string,
+    string,
+    string | undefined,
+  ];
+  return withDiffSides(invocation, [firstReference, secondReference], async (sides) => {
+    const [beforeSide, afterSide] = sides as [OpenedSide, OpenedSide];
     const opener = await loadValueDecryptor(
       sides.flatMap(({ snapshot }) => snapshot ?? []),
       invocation.options.encryptionConfig,
@@ -42,30 +46,30 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
     const { namespace, prefix: isPrefix } = invocation.options;
     const createNameLookupChunkLister = (view: KeyView) => async () =>
       listChunksForEntries(await listEntriesForNameLookup(view, namespace));
-    const range = await before.reading(createNameLookupChunkLister(before.view), () =>
-      after.reading(createNameLookupChunkLister(after.view), () =>
-        resolveKeyRange([before.view, after.view], prefixArgument, namespace, isPrefix),
+    const range = await beforeSide.reading(createNameLookupChunkLister(beforeSide.view), () =>
+      afterSide.reading(createNameLookupChunkLister(afterSide.view), () =>
+        resolveKeyRange([beforeSide.view, afterSide.view], prefixArgument, namespace, isPrefix),
       ),
     );
     const listChangedEntries = () =>
-      listEntriesForChanges(before.view, after.view, {
+      listEntriesForChanges(beforeSide.view, afterSide.view, {
         ...range,
         withNoise: invocation.options.includeNoise,
       });
     // If both snapshots belong to one cluster, a single retrieval from cold storage covers both.
     const isOneCluster =
-      before.snapshot !== undefined && before.snapshot.cluster.id === after.snapshot?.cluster.id;
+      beforeSide.snapshot !== undefined && beforeSide.snapshot.cluster.id === afterSide.snapshot?.cluster.id;
     const listAfterSideChunks = async (): Promise<WantedChunks> => {
       const changedEntries = await listChangedEntries();
       return listChunksForEntries(
         isOneCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after,
       );
     };
-    return before.reading(
+    return beforeSide.reading(
       async () => listChunksForEntries((await listChangedEntries()).before),
       () =>
-        after.reading(listAfterSideChunks, () =>
-          printDifferences(invocation, before, after, { ...range, opener }),
+        afterSide.reading(listAfterSideChunks, () =>
+          printDifferences(invocation, beforeSide, afterSide, { ...range, opener }),
         ),
     );
   });
@@ -80,15 +84,15 @@ async function printDifferences(
   after: OpenedSide,
   range: Pick<ChangesOptions, 'prefix' | 'isWanted'> & { readonly opener: ValueDecryptor },
 ): Promise<ExitCode> {
-  const { summary: isSummary = false, includeNoise: withNoise = false, showSecrets = false } = options;
+  const { summary: isSummary = false, includeNoise = false, showSecrets = false } = options;
   const tally = new ChangeCounts();
   const outputBuffer = new TextBuffer(options.spoolDir);
   try {
-    const leftOut = { key: 0, object: 0 };
-    const changes = changesBetween(before.view, after.view, {
+    const omittedCounts = { key: 0, object: 0 };
+    const changes = iterateChangesBetween(before.view, after.view, {
       ...range,
-      withNoise,
-      onNoise: (noiseKind) => leftOut[noiseKind]++,
+      withNoise: includeNoise,
+      onNoise: (noiseKind) => omittedCounts[noiseKind]++,
       signal,
     });
     for await (const change of changes) {
@@ -99,19 +103,19 @@ async function printDifferences(
         outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(changeDocument(change, showSecrets))}`);
       else
         outputBuffer.add(
-          `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise, showSecrets })].join('\n')}\n`,
+          `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise: includeNoise, showSecrets })].join('\n')}\n`,
         );
     }
     const sides = [before, after] as const;
     if (report.json) {
-      const head = toJson(summaryDocument(sides, tally, leftOut));
+      const head = toJson(toSummaryDocument(sides, tally, omittedCounts));
       await report.pieces(isSummary ? [`${head}\n`] : streamJsonResult(head, outputBuffer));
     } else if (tally.count > 0) {
-      await report.pieces(streamTextResult(sides, tally, outputBuffer, isSummary), lineStyle);
+      await report.pieces(streamTextResult(sides, tally, outputBuffer, isSummary), chooseLineStyle);
     } else {
       report.note(`nothing differs between ${sides.map(formatSide).join(' and ')}`);
     }
-    if (leftOut.key + leftOut.object > 0) report.note(formatOmitted(leftOut));
+    if (omittedCounts.key + omittedCounts.object > 0) report.note(formatOmitted(omittedCounts));
     return tally.count === 0 ? 0 : 1;
   } finally {
     outputBuffer.close();
@@ -140,7 +144,7 @@ function* streamTextResult(
   yield* outputBuffer.readPieces();
 }
 
-const lineStyle: LineStyler = (line) =>
+const chooseLineStyle: LineStyler = (line) =>
   /^(added|removed|changed) /.test(line) ? 'bold' : diffLineStyle(line);
 
 function formatSide({ view, snapshot }: OpenedSide): string {
@@ -193,7 +197,7 @@ class ChangeCounts {
   /** @param isBrief merge the rows of a kind that changed in many namespaces */
   formatTable(isBrief: boolean): string {
     const groups = isBrief ? mergeNamespaceRows(this.groups()) : this.groups();
-    const sum = (changeKind: Change['change']): string =>
+    const formatChangeTotal = (changeKind: Change['change']): string =>
       formatCount(groups.reduce((total, group) => total + group[changeKind], 0));
     return formatTable(
       [
@@ -207,7 +211,17 @@ class ChangeCounts {
           namespace ?? '',
           ...[added, removed, changed].map(formatCount),
         ]),
-        ...(groups.length > 1 ? [['total', '', sum('added'), sum('removed'), sum('changed')]] : []),
+        ...(groups.length > 1
+          ? [
+              [
+                'total',
+                '',
+                formatChangeTotal('added'),
+                formatChangeTotal('removed'),
+                formatChangeTotal('changed'),
+              ],
+            ]
+          : []),
       ],
     );
   }
@@ -216,13 +230,21 @@ class ChangeCounts {
 const MAX_NAMESPACE_ROWS = 8;
 
 function mergeNamespaceRows(groups: readonly Group[]): readonly Group[] {
-  const byKind = Map.groupBy(groups, ({ kind }) => kind);
-  return [...byKind].flatMap(([kind, kindRows]) => {
+  const groupsByKind = Map.groupBy(groups, ({ kind }) => kind);
+  return [...groupsByKind].flatMap(([kind, kindRows]) => {
     if (kindRows.length <= MAX_NAMESPACE_ROWS) return kindRows;
-    const sum = (changeKind: Change['change']): number =>
+    const sumChanges = (changeKind: Change['change']): number =>
       kindRows.reduce((total, group) => total + group[changeKind], 0);
     const namespace = `(${formatCount(kindRows.length)} namespaces)`;
-    return [{ kind, namespace, added: sum('added'), removed: sum('removed'), changed: sum('changed') }];
+    return [
+      {
+        kind,
+        namespace,
+        added: sumChanges('added'),
+        removed: sumChanges('removed'),
+        changed: sumChanges('changed'),
+      },
+    ];
   });
 }
 
@@ -256,19 +278,19 @@ function formatChangeLines(
 }
 
 /** The `--json` result without the differences. @json . */
-function summaryDocument(
+function toSummaryDocument(
   sides: readonly OpenedSide[],
   tally: ChangeCounts,
   leftOut: Record<'key' | 'object', number>,
 ) {
-  const [before, after] = sides.map(({ view: { title, revision }, snapshot }) => ({
+  const [beforeSide, afterSide] = sides.map(({ view: { title, revision }, snapshot }) => ({
     title,
     revision,
     cluster: snapshot?.summary.cluster ?? null,
   }));
   return {
-    before: before!,
-    after: after!,
+    before: beforeSide!,
+    after: afterSide!,
     differ: tally.count,
     summary: tally.groups().map((group) => ({ ...group })),
     leftOut: { keys: leftOut.key, objects: leftOut.object },
@@ -285,8 +307,8 @@ function changeDocument({ change, key, place, before, after, lookAfter }: Change
     resource,
     namespace,
     name,
-    before: valueDocument(before, showSecrets),
-    after: valueDocument(after, showSecrets),
+    before: toValueDocument(before, showSecrets),
+    after: toValueDocument(after, showSecrets),
     lookAfter: lookAfter ?? null,
   };
 }

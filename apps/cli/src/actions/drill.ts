@@ -65,9 +65,11 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
         drills.push({ cluster: name!, passed: false, failure: error });
       }
     }
-    const ok = drills.every(({ passed }) => passed);
-    report.answer({ ok, drills: drills.map(drillDocument) }, () => drills.map(formatDrill).join('\n\n'));
-    return ok ? 0 : 1;
+    const hasPassed = drills.every(({ passed }) => passed);
+    report.answer({ ok: hasPassed, drills: drills.map(toDrillDocument) }, () =>
+      drills.map(formatDrill).join('\n\n'),
+    );
+    return hasPassed ? 0 : 1;
   });
 };
 
@@ -93,7 +95,7 @@ async function findClusterName(store: Store, ring: KeyRing, id: string): Promise
   return (await listClusters(store, ring)).find(({ cluster }) => cluster.id === id)?.name ?? id;
 }
 
-function drillDocument({ cluster, snapshot, passed, failure, ...result }: DrillOutcome) {
+function toDrillDocument({ cluster, snapshot, passed, failure, ...result }: DrillOutcome) {
   return {
     cluster,
     snapshot: snapshot ?? null,

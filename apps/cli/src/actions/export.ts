@@ -22,7 +22,7 @@ import { type Action, type ExitCode } from '../commands/command.ts';
 import { type exportOptions } from '../commands/export.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { decryptionAdvice, loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
+import { formatDecryptionAdvice, loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 export const exportToFolder: Action<typeof exportOptions> = async (invocation) => {
@@ -32,7 +32,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
   await requireEmptyFolder(folder);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const { namespace } = options;
-    const [range, before] = await readWithThaw(
+    const [range, stateBeforeDeletion] = await readWithThaw(
       async () => listChunksForEntries(await listEntriesForNameLookup(view, namespace)),
       async () => {
         const resolvedRange = await resolveKeyRange([view], prefixArgument, namespace, options.prefix).catch(
@@ -46,7 +46,8 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
       },
     );
     await requireOneKubernetesCluster(view, range);
-    if (before !== undefined) report.warn(formatDeletionWarning(namespace!, view, before));
+    if (stateBeforeDeletion !== undefined)
+      report.warn(formatDeletionWarning(namespace!, view, stateBeforeDeletion));
     const allEntries = await listEntriesWithPrefix(view, range.prefix, signal);
     const entries = allEntries.filter(({ latin1 }) => isInKeyRange(range, latin1));
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
@@ -155,7 +156,7 @@ function formatUndecodedWarnings(raw: ExportResult['raw']): string[] {
   return [...Map.groupBy(raw, ({ why }) => why)].map(([reason, skippedKeys]) => {
     const [{ key, error }] = skippedKeys as [(typeof skippedKeys)[number]];
     const remainderText = skippedKeys.length === 1 ? '' : ` and ${formatCount(skippedKeys.length - 1)} more`;
-    return `${key}${remainderText} ${skippedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${decryptionAdvice(error)}`}`;
+    return `${key}${remainderText} ${skippedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${formatDecryptionAdvice(error)}`}`;
   });
 }
 

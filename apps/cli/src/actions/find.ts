@@ -1,4 +1,4 @@
-import { listChunksForEntries, keyDocument, type KeyEntry, formatKey } from '@etcd-kloset/inspect';
+import { listChunksForEntries, toKeyDocument, type KeyEntry, formatKey } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
 import { type findOptions } from '../commands/find.ts';
 import { plural } from '../output/format.ts';
@@ -31,7 +31,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
         else if (options.values === true) entriesToSearch.push(entry);
       }
     }
-    let undecrypted = 0;
+    let undecryptedCount = 0;
     if (options.values === true) {
       const opener = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
       await readWithThaw(
@@ -43,7 +43,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
             try {
               plaintext = opener.decrypt(entry.key, value);
             } catch {
-              undecrypted++;
+              undecryptedCount++;
             }
             if (
               containsSearchText(
@@ -54,21 +54,21 @@ export const find: Action<typeof findOptions> = async (invocation) => {
           }),
       );
     }
-    if (undecrypted > 0) {
+    if (undecryptedCount > 0) {
       report.warn(
-        `${plural(undecrypted, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
+        `${plural(undecryptedCount, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
       );
     }
     const sortedHits = [...hits.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));
     report.answer(
-      sortedHits.map(({ entry, where }) => ({ ...keyDocument(entry), foundIn: where })),
+      sortedHits.map(({ entry, where }) => ({ ...toKeyDocument(entry), foundIn: where })),
       () => sortedHits.map(({ entry }) => formatKey(entry.latin1)).join('\n'),
     );
     if (sortedHits.length === 0) {
-      const where = options.values === true ? 'no key or value' : 'no key';
+      const noMatchPhrase = options.values === true ? 'no key or value' : 'no key';
       const valuesHint = options.values === true ? '' : '; --values searches the values too';
       const scope = prefixArgument === undefined ? '' : ` under ${prefixArgument}`;
-      report.note(`${where}${scope} in ${view.title} contains ${JSON.stringify(text)}${valuesHint}`);
+      report.note(`${noMatchPhrase}${scope} in ${view.title} contains ${JSON.stringify(text)}${valuesHint}`);
     }
     return 0;
   });

@@ -43,11 +43,11 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
   const backUp = async (backup: typeof invocation, fullEveryMs?: number): Promise<SnapshotSummary> => {
     const clock = createStageTimer();
     const summary = await takeSnapshot(backup, connection, clock, { fullEveryMs });
-    const inOneLine: Report = {
+    const oneLineReport: Report = {
       ...report,
       answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
     };
-    reportBackupResult(summary, inOneLine, clock);
+    reportBackupResult(summary, oneLineReport, clock);
     return summary;
   };
   await followCluster({

@@ -97,21 +97,21 @@ async function forgetById(
     await (isUndone ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
   }
   const ids = foundSnapshots.map(({ id }) => id);
-  const pruned = isUndone ? undefined : await pruneIfRequested(options, store, ring, report);
+  const pruneResult = isUndone ? undefined : await pruneIfRequested(options, store, ring, report);
   // --json: with snapshot ids
   report.done(
     {
       dryRun: options.dryRun === true,
       ...(isUndone ? { remembered: ids } : { forgotten: ids }),
-      prune: pruned?.document ?? null,
+      prune: pruneResult?.document ?? null,
     },
     () =>
       [
         `${formatForgetVerb(isUndone, options.dryRun === true)}: ${ids.join(', ')}`,
-        ...(pruned?.lines ?? []),
+        ...(pruneResult?.lines ?? []),
       ].join('\n'),
   );
-  return pruned?.exitCode ?? 0;
+  return pruneResult?.exitCode ?? 0;
 }
 
 function formatForgetVerb(isUndone: boolean, dryRun: boolean): string {
@@ -128,17 +128,18 @@ async function forgetByRules(
   const labels = Object.fromEntries(options.label);
   const plans: ForgetPlan[] = [];
   for (const cluster of await selectClusters(store, ring, options.cluster)) {
-    const plan = (): Promise<ForgetPlan> =>
+    const planClusterForget = (): Promise<ForgetPlan> =>
       planForget(cluster, { rules, every: options.backupInterval, labels, signal });
-    const first = await plan();
-    const isAccepted = first.stopped !== undefined && options.accept === true && options.dryRun !== true;
+    const initialPlans = await planClusterForget();
+    const isAccepted =
+      initialPlans.stopped !== undefined && options.accept === true && options.dryRun !== true;
     if (isAccepted)
       await acceptSnapshotAnomalies(
         cluster,
-        { ...first.current!, every: options.backupInterval ?? first.current!.every },
+        { ...initialPlans.current!, every: options.backupInterval ?? initialPlans.current!.every },
         new Date(),
       );
-    plans.push(isAccepted ? await plan() : first);
+    plans.push(isAccepted ? await planClusterForget() : initialPlans);
   }
   const isComplete = plans.every(
     ({ stopped, unreadable }) => stopped === undefined && unreadable.length === 0,
@@ -147,26 +148,31 @@ async function forgetByRules(
     throw new CliError('forget.no-match', `no snapshot has the labels ${formatLabels(labels)}`, {
       advice: '`etcd-kloset snapshots` shows the labels.',
     });
-  const forgotten = new Map<ForgetPlan, readonly string[]>();
+  const forgottenIdsByPlan = new Map<ForgetPlan, readonly string[]>();
   for (const plan of plans) {
-    forgotten.set(plan, options.dryRun === true ? [] : await applyForgetPlan(plan, new Date(), signal));
+    forgottenIdsByPlan.set(
+      plan,
+      options.dryRun === true ? [] : await applyForgetPlan(plan, new Date(), signal),
+    );
     warnAboutPlan(plan, report);
   }
-  const pruned = await pruneIfRequested(options, store, ring, report);
+  const pruneResult = await pruneIfRequested(options, store, ring, report);
   // --json: with --keep options
   report.answer(
     {
       dryRun: options.dryRun === true,
-      clusters: plans.map((plan) => forgetPlanDocument(plan, forgotten.get(plan)!)),
-      prune: pruned?.document ?? null,
+      clusters: plans.map((plan) => forgetPlanDocument(plan, forgottenIdsByPlan.get(plan)!)),
+      prune: pruneResult?.document ?? null,
     },
     () =>
-      [formatDecisions(plans), formatSummary(plans, options.dryRun === true), ...(pruned?.lines ?? [])].join(
-        '\n',
-      ),
-    () => (pruned?.lines ?? []).join('\n'),
+      [
+        formatDecisions(plans),
+        formatSummary(plans, options.dryRun === true),
+        ...(pruneResult?.lines ?? []),
+      ].join('\n'),
+    () => (pruneResult?.lines ?? []).join('\n'),
   );
-  return isComplete ? (pruned?.exitCode ?? 0) : 1;
+  return isComplete ? (pruneResult?.exitCode ?? 0) : 1;
 }
 
 async function pruneIfRequested(
@@ -179,25 +185,25 @@ async function pruneIfRequested(
   return runPrune(store, ring, options, report);
 }
 
-function clusterName({ decisions, cluster }: ForgetPlan): string {
+function getClusterName({ decisions, cluster }: ForgetPlan): string {
   return decisions.at(-1)?.snapshot.cluster ?? cluster.id;
 }
 
 function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): void {
-  const { stopped, unreadable } = plan;
-  for (const id of unreadable)
+  const { stopped: anomaly, unreadable: unreadableSnapshots } = plan;
+  for (const id of unreadableSnapshots)
     report.warn(`snapshot ${id} cannot be read, so it is kept. See \`etcd-kloset check\``);
-  if (stopped === undefined) return;
+  if (anomaly === undefined) return;
   report.warn(
-    `no snapshot of ${clusterName(plan)} is forgotten: ${stopped.message}. Review these snapshots; if they are as expected, run this command again with --accept`,
+    `no snapshot of ${getClusterName(plan)} is forgotten: ${anomaly.message}. Review these snapshots; if they are as expected, run this command again with --accept`,
   );
 }
 
 function forgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
-  const { stopped, unreadable, decisions } = plan;
+  const { stopped: anomaly, unreadable, decisions } = plan;
   return {
-    cluster: clusterName(plan),
-    stopped: stopped ?? null,
+    cluster: getClusterName(plan),
+    stopped: anomaly ?? null,
     forgotten,
     unreadable,
     snapshots: decisions.map(({ snapshot, keep, reasons }) => ({

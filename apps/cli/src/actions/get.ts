@@ -12,7 +12,7 @@ import {
   toTextOrBase64Field,
   listChunksForEntries,
   listEntriesForNameLookup,
-  keyDocument,
+  toKeyDocument,
   type KeyEntry,
   formatKey,
   type KeyVersion,
@@ -61,19 +61,19 @@ export const get: Action<typeof getOptions> = async (invocation) => {
     const foundValues = entries.map((entry, at): FoundValue => {
       const value = values[at]!;
       const type = readObjectType(value);
-      const asItIs = { entry, value, object: undefined };
+      const undecodedValue = { entry, value, object: undefined };
       if (type === undefined && isAsked && !isDeleted(entry))
         report.warn(`${formatKey(entry.latin1)} is not a Kubernetes object, so its raw value is shown`);
-      if (opener === undefined || type === undefined) return asItIs;
+      if (opener === undefined || type === undefined) return undecodedValue;
       // Unless a format was requested, an encrypted value is shown raw instead of causing an error.
-      if (!isAsked && type === 'encrypted') return asItIs;
+      if (!isAsked && type === 'encrypted') return undecodedValue;
       return {
         entry,
         value,
         object: decodeForDisplay(entry, decryptValue(opener, entry, value), types, invocation),
       };
     });
-    if (report.json) report.answer(foundValues.map(valueDocument), () => '');
+    if (report.json) report.answer(foundValues.map(toValueDocument), () => '');
     else await printValues(foundValues, format, invocation);
     const isByName = keys.some((key) => !key.startsWith('/'));
     const isBinaryObject = ({ value }: FoundValue): boolean =>
@@ -92,20 +92,24 @@ function decodeForDisplay(
   types: KnownTypes | undefined,
   { options, report }: GetInvocation,
 ): JsonObject | undefined {
-  const decoded = decodeObject(value);
+  const decodedObject = decodeObject(value);
   const name = formatKey(latin1);
-  if (decoded === undefined) {
+  if (decodedObject === undefined) {
     const type = readObjectType(value);
     const typeText = typeof type === 'object' ? `${type.apiVersion} ${type.kind}` : 'not a Kubernetes object';
     report.warn(`${name} cannot be decoded (${typeText}), so its raw value is shown`);
     return undefined;
   }
-  if (decoded.unknownFields.length > 0) {
-    report.warn(`${name} has unknown fields, which are not shown: ${decoded.unknownFields.join(', ')}`);
+  if (decodedObject.unknownFields.length > 0) {
+    report.warn(`${name} has unknown fields, which are not shown: ${decodedObject.unknownFields.join(', ')}`);
   }
-  if (options.manifest !== true) return decoded.object;
-  const { manifest, removed, remarks } = toManifest(decoded.object, { types, recreate: options.recreate });
-  if (removed.length > 0) report.note(`${name}: removed ${removed.join(', ')}`);
+  if (options.manifest !== true) return decodedObject.object;
+  const {
+    manifest,
+    removed: removedFields,
+    remarks,
+  } = toManifest(decodedObject.object, { types, recreate: options.recreate });
+  if (removedFields.length > 0) report.note(`${name}: removed ${removedFields.join(', ')}`);
   remarks.forEach((remark) => report.warn(`${name}: ${remark}`));
   return manifest;
 }
@@ -115,7 +119,7 @@ async function printValues(
   format: 'yaml' | 'json' | undefined,
   { options, report }: GetInvocation,
 ) {
-  for (const [at, { entry, value, object }] of foundValues.entries()) {
+  for (const [index, { entry, value, object }] of foundValues.entries()) {
     if (options.allVersions === true) {
       const versionText = isDeleted(entry) ? 'deleted' : `version ${entry.version}`;
       report.note(`revision ${entry.modRevision}, ${versionText}:`);
@@ -126,14 +130,14 @@ async function printValues(
       // A single value is printed exactly, without a newline.
       if (foundValues.length > 1) await report.data(Buffer.from('\n'));
     } else if (format === 'json') await report.data(Buffer.from(`${toJson(object, 2)}\n`));
-    else await report.data(Buffer.from(`${at === 0 ? '' : '---\n'}${toYaml(object)}`));
+    else await report.data(Buffer.from(`${index === 0 ? '' : '---\n'}${toYaml(object)}`));
   }
 }
 
-function valueDocument({ entry, value, object }: FoundValue) {
-  if (isDeleted(entry)) return keyDocument(entry);
-  if (object !== undefined) return { ...keyDocument(entry), object: preserveBigInts(object) };
-  return { ...keyDocument(entry), ...toTextOrBase64Field('value', value) };
+function toValueDocument({ entry, value, object }: FoundValue) {
+  if (isDeleted(entry)) return toKeyDocument(entry);
+  if (object !== undefined) return { ...toKeyDocument(entry), object: preserveBigInts(object) };
+  return { ...toKeyDocument(entry), ...toTextOrBase64Field('value', value) };
 }
 
 function isDeleted(entry: KeyEntry | KeyVersion): boolean {

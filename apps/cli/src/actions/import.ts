@@ -15,7 +15,7 @@ import {
   createStageTimer,
   noteKubernetesEncryption,
 } from './backup-result.ts';
-import { snapshotDocument } from '../output/snapshot-json.ts';
+import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatSnapshotTitle, formatStoredSnapshot } from '../output/snapshot-text.ts';
 
 type ImportInvocation = Invocation<typeof importOptions>;
@@ -37,7 +37,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   if (input === undefined && stats?.isDirectory() === true) return importFromFolder(file, invocation);
   const settings = buildCommonImportOptions(invocation);
   const clock = createStageTimer();
-  const imported = await withStore(invocation, 'backup', async (store, ring) =>
+  const importResult = await withStore(invocation, 'backup', async (store, ring) =>
     importSnapshot({
       store,
       ring,
@@ -50,13 +50,13 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
     }),
   );
   // Only folder imports skip known snapshots, so a single file always yields a result.
-  const { summary, madeAt, packing } = imported as ImportedFile;
+  const { summary, madeAt, packing } = importResult as ImportedFile;
   if (madeAt.from !== 'option') report.note(`the time of ${file} is ${summary.time}, ${madeAt.how}`);
   noteKubernetesEncryption(summary, report);
   // --json: for a file
   report.answer(
     {
-      ...snapshotDocument(summary),
+      ...toSnapshotDocument(summary),
       stages: clock.stages,
       timeFrom: madeAt.from,
       timeReason: madeAt.how,
@@ -114,16 +114,16 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
     });
     return { cluster: name, outcomes };
   });
-  const count = (requiredState: FileOutcome['state']): number =>
+  const countOutcomes = (requiredState: FileOutcome['state']): number =>
     outcomes.filter(({ state }) => state === requiredState).length;
   const counts = {
-    imported: count('imported'),
-    present: count('present'),
-    passedOver: count('passed-over'),
-    failed: count('failed'),
+    imported: countOutcomes('imported'),
+    present: countOutcomes('present'),
+    passedOver: countOutcomes('passed-over'),
+    failed: countOutcomes('failed'),
   };
   // --json: for a folder
-  report.answer({ folder, cluster, ...counts, files: outcomes.map(outcomeDocument) }, () =>
+  report.answer({ folder, cluster, ...counts, files: outcomes.map(toOutcomeDocument) }, () =>
     [
       ...(counts.imported > 0 ? [formatImportedTable(outcomes, folder)] : []),
       `imported ${plural(counts.imported, 'snapshot')} of ${cluster}`,
@@ -152,7 +152,7 @@ function formatOutcome(outcome: FileOutcome): string {
 }
 
 /** Describes one file for `--json`. Fields that do not apply are null. */
-function outcomeDocument(outcome: FileOutcome) {
+function toOutcomeDocument(outcome: FileOutcome) {
   const { file, state } = outcome;
   const emptyFields = {
     snapshot: null,

@@ -7,10 +7,10 @@ import { plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
-import { buildStoreOpeningOptions, rememberStore, storeIdAdvice } from '../store/store-identity.ts';
-import { type CreatedOwner, ownerDocument, type OwnerOptions, planOwners } from '../store/new-owners.ts';
+import { buildStoreOpeningOptions, rememberStore, formatStoreIdAdvice } from '../store/store-identity.ts';
+import { type CreatedOwner, toOwnerDocument, type OwnerOptions, planOwners } from '../store/new-owners.ts';
 import {
-  serverCapabilitiesDocument,
+  toServerCapabilitiesDocument,
   formatServerCapabilities,
   warnIfNoConditionalWrites,
   withStorage,
@@ -43,7 +43,7 @@ export const init: Action<typeof initOptions> = async (invocation) => {
       (await requireHarmlessRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { report, signal, isNew: true });
       const { store, createdOwners } = await createStoreForOwners(storage, owners, invocation);
-      report.done({ ...newStoreDocument(store, createdOwners), locks }, () =>
+      report.done({ ...toNewStoreDocument(store, createdOwners), locks }, () =>
         formatNewStore(store, createdOwners, locks),
       );
       return 0;
@@ -91,20 +91,20 @@ function selectOwnerOptions({
   };
 }
 
-function newStoreDocument({ storage, id, created }: Store, initialized: readonly CreatedOwner[]) {
+function toNewStoreDocument({ storage, id, created }: Store, initialized: readonly CreatedOwner[]) {
   return {
     store: storage.url,
     id,
     created,
-    keyFiles: initialized.map(ownerDocument),
-    server: serverCapabilitiesDocument(storage),
+    keyFiles: initialized.map(toOwnerDocument),
+    server: toServerCapabilitiesDocument(storage),
     postQuantum: initialized.every(({ postQuantum }) => postQuantum),
   };
 }
 
 function formatNewStore(store: Store, initialized: readonly CreatedOwner[], locks: LocksDocument): string {
   const { storage, id } = store;
-  const server = serverCapabilitiesDocument(storage);
+  const server = toServerCapabilitiesDocument(storage);
   return [
     `created the store ${storage.url}`,
     formatFields([
@@ -113,13 +113,13 @@ function formatNewStore(store: Store, initialized: readonly CreatedOwner[], lock
       ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
       ...initialized.map(({ label, kind, recipient }): [string, string] => [
         'owner',
-        kind === 'passphrase' ? `${label} (a passphrase)` : `${label} (${shortRecipient(recipient!)})`,
+        kind === 'passphrase' ? `${label} (a passphrase)` : `${label} (${shortenRecipient(recipient!)})`,
       ]),
     ]),
     '',
     'Keep these safe, and separate from the store. Without one of them, no backup can be restored:',
     ...initialized.map((owner) => `  ${describeSecret(owner)}`),
-    storeIdAdvice(store),
+    formatStoreIdAdvice(store),
   ].join('\n');
 }
 
@@ -130,12 +130,12 @@ function describeSecret({ kind, file, recipient }: CreatedOwner): string {
     case 'passphrase':
       return `the passphrase in ${file!}`;
     case 'recipient':
-      return `the identity of ${shortRecipient(recipient!)}`;
+      return `the identity of ${shortenRecipient(recipient!)}`;
   }
 }
 
 /** Abbreviates a post-quantum recipient, which has about two thousand characters. */
-function shortRecipient(recipient: string): string {
+function shortenRecipient(recipient: string): string {
   return recipient.length <= 70 ? recipient : `${recipient.slice(0, 16)}…${recipient.slice(-8)}`;
 }
 
@@ -156,7 +156,7 @@ async function initWithCopiedKeys(
   }
   const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS };
   return withStorage<ExitCode>(like, storageOptions, async (source) => {
-    const from = await openStore(source, {
+    const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { environment, report }),
       onRecovered: warnOncePerRecoveredObject(report),
     });
@@ -164,26 +164,26 @@ async function initWithCopiedKeys(
       await prepareEmptyLocation(storage, report);
       (await requireHarmlessRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { ...storageOptions, isNew: true });
-      const initialized = await createStoreWithCopiedKeys(storage, from, report.warn);
-      await rememberStore(initialized.store, environment);
+      const createdStore = await createStoreWithCopiedKeys(storage, sourceStore, report.warn);
+      await rememberStore(createdStore.store, environment);
       warnIfNoConditionalWrites(storage, report);
       // --json: with --copy-keys-from
-      report.done({ ...copiedKeysDocument(initialized, from.storage.url), locks }, () =>
-        formatCopiedKeysStore(initialized, like, url, locks),
+      report.done({ ...toCopiedKeysDocument(createdStore, sourceStore.storage.url), locks }, () =>
+        formatCopiedKeysStore(createdStore, like, url, locks),
       );
       return 0;
     });
   });
 }
 
-function copiedKeysDocument({ store: { storage, id, created }, keyFiles }: StoreLike, like: string) {
+function toCopiedKeysDocument({ store: { storage, id, created }, keyFiles }: StoreLike, like: string) {
   return {
     store: storage.url,
     id,
     created,
     like,
     keyFiles: keyFiles.map((name) => ({ name })),
-    server: serverCapabilitiesDocument(storage),
+    server: toServerCapabilitiesDocument(storage),
   };
 }
 
@@ -193,7 +193,7 @@ function formatCopiedKeysStore(
   address: string,
   locks: LocksDocument,
 ): string {
-  const server = serverCapabilitiesDocument(storage);
+  const server = toServerCapabilitiesDocument(storage);
   return [
     `created the store ${storage.url}`,
     formatFields([

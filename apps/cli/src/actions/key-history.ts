@@ -15,7 +15,7 @@ import {
   type KeyEvent,
   parseKey,
   readKeyHistory,
-  candidateKeysForName,
+  listCandidateKeysForName,
   type ReadValue,
   type Snapshots,
   viewSnapshot,
@@ -24,12 +24,12 @@ import {
   isKubernetesSnapshot,
   type OpenedSnapshot,
   SnapshotOperationError,
-  kubernetesKeyPrefixes,
+  listKubernetesKeyPrefixes,
 } from '@etcd-kloset/snapshot-io';
 import { findNameAmbiguity } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type logOptions } from '../commands/key-history.ts';
-import { diffValueLines, diffLineStyle, valueDocument } from '../output/value-diff.ts';
+import { diffValueLines, diffLineStyle, toValueDocument } from '../output/value-diff.ts';
 import { formatCount, formatTime, plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
@@ -50,10 +50,10 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
     withStore(invocation, 'decrypt', async (store, ring) => {
       await requireCluster(store, ring, options.cluster);
       const cluster = requireSingleCluster(await selectClusters(store, ring, options.cluster));
-      const { snapshots: listedSnapshots, unreadable } = await listSnapshots([cluster]);
+      const { snapshots: listedSnapshots, unreadable: unreadableSnapshots } = await listSnapshots([cluster]);
       const summaries = listedSnapshots.map(({ summary }) => summary);
-      const newest = summaries.at(-1);
-      const ambiguity = newest && (await findNameAmbiguity({ cluster, summary: newest }));
+      const newestSnapshot = summaries.at(-1);
+      const ambiguity = newestSnapshot && (await findNameAmbiguity({ cluster, summary: newestSnapshot }));
       // A warning is enough here, because each version is listed with its snapshot.
       if (ambiguity !== undefined) report.warn(ambiguity);
       const snapshots = { cluster, summaries, signal };
@@ -65,7 +65,7 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
         () => listChunksForHistory(snapshots),
         () => printHistory(invocation, snapshots, words),
       );
-      return Math.max(exitCode, reportUnreadable(unreadable, report)) as ExitCode;
+      return Math.max(exitCode, reportUnreadable(unreadableSnapshots, report)) as ExitCode;
     }),
   );
 };
@@ -86,18 +86,18 @@ async function openSnapshotsWithAttachments(
   { cluster, summaries }: Snapshots,
   events: readonly KeyEvent[],
 ): Promise<readonly OpenedSnapshot[]> {
-  const newest = summaries.findLast(({ attachments }) => attachments.length > 0);
-  const snapshotsWithAttachments = [newest, ...events.map(({ until }) => until)].flatMap((summary) =>
+  const newestSnapshot = summaries.findLast(({ attachments }) => attachments.length > 0);
+  const snapshotsWithAttachments = [newestSnapshot, ...events.map(({ until }) => until)].flatMap((summary) =>
     summary === undefined || summary.attachments.length === 0 ? [] : [summary],
   );
-  const different = new Map(
+  const snapshotsByAttachments = new Map(
     snapshotsWithAttachments.map((summary) => [
       summary.attachments.map(({ sha256 }) => sha256).join(),
       summary,
     ]),
   );
   return Promise.all(
-    Array.from(different.values(), async ({ id }) => ({
+    Array.from(snapshotsByAttachments.values(), async ({ id }) => ({
       cluster,
       ...(await resolveSnapshot({ cluster, id }, true)),
     })),
@@ -111,7 +111,7 @@ async function printHistory(
   words: string,
 ): Promise<ExitCode> {
   const { options, report } = invocation;
-  const { includeNoise: withNoise = false, showSecrets = false } = options;
+  const { includeNoise = false, showSecrets = false } = options;
   const { key, events, opaque, read } = await findKeyHistory(snapshots, words, options.namespace);
   if (opaque.length > 0)
     report.warn(`skipped ${plural(opaque.length, 'snapshot')} stored as opaque files: ${opaque.join(', ')}`);
@@ -121,10 +121,10 @@ async function printHistory(
     invocation.signal,
   );
   const outputBuffer = new TextBuffer(options.spoolDir);
-  let before: ReadValue | undefined;
-  let last: KeyEvent | undefined;
+  let previousValue: ReadValue | undefined;
+  let lastEvent: KeyEvent | undefined;
   let shownCount = 0;
-  let leftOut = 0;
+  let omittedCount = 0;
   try {
     for (const part of batchBySize(events)) {
       const entries = part.flatMap(({ entry }) => (entry === undefined || entry.isDeleted ? [] : [entry]));
@@ -134,19 +134,20 @@ async function printHistory(
         values.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, opener) });
       });
       for (const event of part) {
-        const holder = findDeletedValueSource(event, last);
-        last = event;
+        const holder = findDeletedValueSource(event, lastEvent);
+        lastEvent = event;
         const now = values.get(event.entry);
-        const lines = diffValueLines(before, now, { withNoise, showSecrets });
-        const isNoise = before !== undefined && now !== undefined && lines.length === 0 && !event.isBack;
-        if (isNoise && !withNoise) {
-          leftOut++;
+        const lines = diffValueLines(previousValue, now, { withNoise: includeNoise, showSecrets });
+        const isNoise =
+          previousValue !== undefined && now !== undefined && lines.length === 0 && !event.isBack;
+        if (isNoise && !includeNoise) {
+          omittedCount++;
           continue;
         }
         const restoreHint =
-          holder && restoreCommand(holder, words, options.namespace, before?.content.is === 'object');
+          holder && restoreCommand(holder, words, options.namespace, previousValue?.content.is === 'object');
         if (report.json) {
-          const document = toJson(versionDocument(event, valueDocument(now, showSecrets), restoreHint));
+          const document = toJson(toVersionDocument(event, toValueDocument(now, showSecrets), restoreHint));
           outputBuffer.add(`${shownCount === 0 ? '' : ',\n'}${document}`);
         } else {
           const title = [
@@ -156,17 +157,17 @@ async function printHistory(
           outputBuffer.add(`${shownCount === 0 ? '' : '\n'}${[...title, ...lines].join('\n')}\n`);
         }
         shownCount++;
-        before = now;
+        previousValue = now;
       }
     }
     if (report.json) await report.pieces(streamJsonArray(outputBuffer));
-    else await report.pieces(outputBuffer.readPieces(), lineStyle);
+    else await report.pieces(outputBuffer.readPieces(), chooseLineStyle);
   } finally {
     outputBuffer.close();
   }
-  if (leftOut > 0)
+  if (omittedCount > 0)
     report.note(
-      `omitted: ${plural(leftOut, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
+      `omitted: ${plural(omittedCount, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
     );
   return 0;
 }
@@ -203,12 +204,12 @@ async function findKeyHistory(
   namespace: string | undefined,
 ): Promise<Awaited<ReturnType<typeof readKeyHistory>> & { readonly key: Uint8Array }> {
   const prefixes = [
-    ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes)),
+    ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(listKubernetesKeyPrefixes)),
   ];
   const listCandidateKeys = (
     listCustomResources: () => Promise<readonly Resource[]>,
   ): Promise<readonly string[]> =>
-    candidateKeysForName(words, { namespace, prefixes, defined: listCustomResources });
+    listCandidateKeysForName(words, { namespace, prefixes, defined: listCustomResources });
   const findFirstHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {
       const history = await readKeyHistory(snapshots, key);
@@ -216,19 +217,19 @@ async function findKeyHistory(
     }
     return undefined;
   };
-  let places = await listCandidateKeys(() => Promise.resolve([]));
-  let foundHistory = await findFirstHistory([...singleObjectKeys(places), parseKey(words)]);
-  if (foundHistory === undefined && places.length === 0) {
-    places = await listCandidateKeys(() => readLatestCustomResources(snapshots));
-    foundHistory = await findFirstHistory(singleObjectKeys(places));
+  let candidateKeys = await listCandidateKeys(() => Promise.resolve([]));
+  let foundHistory = await findFirstHistory([...listSingleObjectKeys(candidateKeys), parseKey(words)]);
+  if (foundHistory === undefined && candidateKeys.length === 0) {
+    candidateKeys = await listCandidateKeys(() => readLatestCustomResources(snapshots));
+    foundHistory = await findFirstHistory(listSingleObjectKeys(candidateKeys));
   }
   if (foundHistory !== undefined) return foundHistory;
   throw new SnapshotOperationError(
     'look.no-such-key',
-    `no snapshot has ${words}${formatNamespaceSuffix(places, prefixes)}`,
+    `no snapshot has ${words}${formatNamespaceSuffix(candidateKeys, prefixes)}`,
     {
       advice:
-        places.length === 0
+        candidateKeys.length === 0
           ? '`etcd-kloset ls` lists the keys. For a custom resource that the cluster no longer defines, add its group: widgets.example.com/one.'
           : 'Give a single object, and its namespace with --namespace. `etcd-kloset find` searches by name.',
     },
@@ -236,7 +237,7 @@ async function findKeyHistory(
 }
 
 /** Keeps the keys of single objects. A candidate that ends with a slash is a prefix. */
-function singleObjectKeys(places: readonly string[]): readonly Uint8Array[] {
+function listSingleObjectKeys(places: readonly string[]): readonly Uint8Array[] {
   return places.filter((place) => !place.endsWith('/')).map((place) => Buffer.from(place));
 }
 
@@ -245,13 +246,13 @@ async function readLatestCustomResources({
   summaries,
   signal,
 }: Snapshots): Promise<readonly Resource[]> {
-  const newest = summaries.findLast(
+  const newestSnapshot = summaries.findLast(
     (summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows',
   );
-  if (newest === undefined) return [];
+  if (newestSnapshot === undefined) return [];
   const { markers } = await listClusterObjects(cluster, signal);
   const view = await viewSnapshot(
-    { cluster, ...(await resolveSnapshot({ cluster, id: newest.id, markers }, true)) },
+    { cluster, ...(await resolveSnapshot({ cluster, id: newestSnapshot.id, markers }, true)) },
     { signal },
   );
   return readCustomResources(view);
@@ -305,10 +306,10 @@ function restoreCommand(
 }
 
 function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefined): string {
-  const { entry, after, until, written, from, isBack } = event;
-  const when =
-    written !== undefined
-      ? `at ${formatTime(written.toISOString())}`
+  const { entry, after, until, written: writtenAt, from, isBack } = event;
+  const timePhrase =
+    writtenAt !== undefined
+      ? `at ${formatTime(writtenAt.toISOString())}`
       : after === undefined
         ? `before ${formatTime(until.time)}`
         : after === until
@@ -322,20 +323,22 @@ function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefi
         ? `back to revision${revision} after a restore`
         : `${entry.isDeleted ? 'deleted at ' : ''}revision${revision}`;
   // For a deletion, name the snapshot that still has the value.
-  const at = holder?.revision === undefined ? '' : `, at revision ${formatCount(holder.revision)}`;
-  const first =
+  const revisionSuffix =
+    holder?.revision === undefined ? '' : `, at revision ${formatCount(holder.revision)}`;
+  const firstSeenPhrase =
     from === undefined ? `first in snapshot ${until.id}` : `in the change log after snapshot ${from.id}`;
-  const where = holder === undefined ? first : `last in snapshot ${holder.id}${at}`;
-  return `${eventText}, ${when}, ${where}`;
+  const locationPhrase =
+    holder === undefined ? firstSeenPhrase : `last in snapshot ${holder.id}${revisionSuffix}`;
+  return `${eventText}, ${timePhrase}, ${locationPhrase}`;
 }
 
-const lineStyle: LineStyler = (line) =>
+const chooseLineStyle: LineStyler = (line) =>
   /^(revision|deleted|back)\b/.test(line) ? 'bold' : diffLineStyle(line);
 
 /** One version in the `--json` result. @json [] */
-function versionDocument(
+function toVersionDocument(
   { entry, after, until, written, from, isBack }: KeyEvent,
-  value: ReturnType<typeof valueDocument>,
+  value: ReturnType<typeof toValueDocument>,
   restoreHint: string | undefined,
 ) {
   return {

@@ -1,12 +1,12 @@
 import { describeError } from '@etcd-kloset/errors';
 import {
-  epochOfKeyFile,
+  parseKeyFileEpoch,
   KEY_FOLDER,
   type KeyFile,
   type KeyFileFor,
   keyFileName,
   KlosetStoreError,
-  labelOfKeyFile,
+  parseKeyFileLabel,
   type MasterBundle,
   type NamedKeyFile,
   decryptMasterKeys,
@@ -35,7 +35,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
   report,
   signal,
 }) => {
-  const { revoke: shutOut, overlap } = options;
+  const { revoke: revokedKeys, overlap } = options;
   const newOwners = await planOwners(
     {
       recipient: options.recipient,
@@ -45,7 +45,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
     },
     report,
   );
-  if (newOwners.length > 0 && shutOut.length === 0) {
+  if (newOwners.length > 0 && revokedKeys.length === 0) {
     throw new UsageError(
       'Owners can be given only together with --revoke.',
       'Without --revoke, all owners keep their access. Add new owners with `etcd-kloset keys add`.',
@@ -59,14 +59,19 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
       const secrets = await readOwnerSecrets({ given: options, sourceOf, report });
       const keyContext = { given: options, sourceOf, environment, report, signal, secrets };
       const bundle = await openOwnerBundle(store, keyContext);
-      const before = shutOut.length === 0 ? [] : await readOwnerKeyFiles(store, signal);
+      const previousKeyFiles = revokedKeys.length === 0 ? [] : await readOwnerKeyFiles(store, signal);
       const remainingOwners =
-        shutOut.length === 0
+        revokedKeys.length === 0
           ? undefined
-          : await planRemainingOwners({ files: before, shutOut, given: newOwners, secrets });
+          : await planRemainingOwners({
+              files: previousKeyFiles,
+              shutOut: revokedKeys,
+              given: newOwners,
+              secrets,
+            });
       const warning = notPostQuantumWarning(remainingOwners?.classic ?? []);
       if (warning !== undefined) report.warn(warning);
-      const next = await rotateKeys(store, bundle, {
+      const rotatedBundle = await rotateKeys(store, bundle, {
         overlapMs: overlap,
         signal,
         createRemainingKeyFiles:
@@ -80,29 +85,31 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
               ),
             )),
       });
-      const oldNames = before.map(({ name }) => name);
+      const oldNames = previousKeyFiles.map(({ name }) => name);
       let exitCode: ExitCode = 0;
       try {
         if (oldNames.length > 0)
-          (await removeKeyFiles(store, next, oldNames, { signal })).forEach(report.warn);
+          (await removeKeyFiles(store, rotatedBundle, oldNames, { signal })).forEach(report.warn);
       } catch (error) {
         exitCode = 1;
         report.warn(
           `An old key file could not be removed, and still opens the older backups: ${describeError(error)}`,
         );
       }
-      const { epoch, created: begins } = next.epochs.at(-1)!;
-      report.done({ store: store.id, epoch, begins, shutOut: remainingOwners?.shutOut ?? [] }, () =>
-        [
-          `started key epoch ${epoch}`,
-          overlap === undefined
-            ? 'The old writer and maintenance keys are no longer valid.'
-            : `The old writer and maintenance keys are valid until ${begins}.`,
-          'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`.',
-          ...(remainingOwners?.shutOut ?? []).map(
-            (name) => `${name} is revoked and cannot decrypt new backups.`,
-          ),
-        ].join('\n'),
+      const { epoch, created: epochStart } = rotatedBundle.epochs.at(-1)!;
+      report.done(
+        { store: store.id, epoch, begins: epochStart, shutOut: remainingOwners?.shutOut ?? [] },
+        () =>
+          [
+            `started key epoch ${epoch}`,
+            overlap === undefined
+              ? 'The old writer and maintenance keys are no longer valid.'
+              : `The old writer and maintenance keys are valid until ${epochStart}.`,
+            'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`.',
+            ...(remainingOwners?.shutOut ?? []).map(
+              (name) => `${name} is revoked and cannot decrypt new backups.`,
+            ),
+          ].join('\n'),
       );
       return exitCode;
     },
@@ -111,7 +118,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
 
 async function readOwnerKeyFiles(store: Store, signal: AbortSignal): Promise<NamedKeyFile[]> {
   const files = await readKeyFiles(store.storage, signal, store.onRecovered);
-  return files.filter(({ name }) => epochOfKeyFile(name) === undefined);
+  return files.filter(({ name }) => parseKeyFileEpoch(name) === undefined);
 }
 
 interface RemainingOwner {
@@ -152,7 +159,7 @@ async function planRemainingOwners({
   }));
   const unmatchedNames: string[] = [];
   for (const file of files.filter(({ name }) => !removedNames.has(name))) {
-    const label = labelOfKeyFile(file.name);
+    const label = parseKeyFileLabel(file.name);
     if (label === undefined || given.some((owner) => owner.label === label)) continue;
     const passphrases = given.flatMap((owner) => (owner.kind === 'passphrase' ? [owner.passphrase] : []));
     if ((await identifyKeyFileOwner(file, { identities: [], passphrases })) !== undefined) continue;
@@ -198,7 +205,7 @@ async function identifyKeyFileOwner(
   file: NamedKeyFile,
   { identities, passphrases }: OwnerSecrets,
 ): Promise<KeyFileFor | undefined> {
-  const opensKeyFile = async (secrets: OwnerSecrets): Promise<boolean> => {
+  const canOpenKeyFile = async (secrets: OwnerSecrets): Promise<boolean> => {
     try {
       await decryptMasterKeys(file, secrets);
       return true;
@@ -208,11 +215,11 @@ async function identifyKeyFileOwner(
     }
   };
   for (const identity of identities) {
-    if (await opensKeyFile({ identities: [identity], passphrases: [] }))
+    if (await canOpenKeyFile({ identities: [identity], passphrases: [] }))
       return { recipient: await deriveRecipient(identity) };
   }
   for (const passphrase of passphrases) {
-    if (await opensKeyFile({ identities: [], passphrases: [passphrase] })) return { passphrase };
+    if (await canOpenKeyFile({ identities: [], passphrases: [passphrase] })) return { passphrase };
   }
   return undefined;
 }

@@ -3,7 +3,7 @@ import {
   issueMaintenanceCredential,
   issueWriterCredential,
   openStore,
-  ownerRing,
+  createOwnerRing,
   requireNewestEpoch,
   writeCredentialFile,
   type Credential,
@@ -22,7 +22,7 @@ import { withStorage } from '../store/with-storage.ts';
 export const createWriterKey: Action<typeof keysWriterOptions> = (invocation) =>
   writeNewKey(invocation, async (bundle, store) => {
     const { cluster } = invocation.options;
-    const name = cluster && (await resolveClusterName(store, ownerRing(bundle), cluster));
+    const name = cluster && (await resolveClusterName(store, createOwnerRing(bundle), cluster));
     return issueWriterCredential(bundle, name);
   });
 

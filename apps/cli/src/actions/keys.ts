@@ -3,13 +3,13 @@ import {
   readEpochStartTimes,
   requireKeyFileMatchesDigest,
   type Credential,
-  epochOfKeyFile,
+  parseKeyFileEpoch,
   type StoredKeyFile,
   type KeyFileKind,
   readRecipientKinds,
   KEYS_PREFIX,
   KlosetStoreError,
-  labelOfKeyFile,
+  parseKeyFileLabel,
   type MasterBundle,
   type NamedKeyFile,
   openKeyFiles,
@@ -26,13 +26,13 @@ import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysAddOptions, type keysListOptions, type keysRemoveOptions } from '../commands/keys.ts';
 import { formatTime, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import { buildStoreOpeningOptions, requireStoreId, storeIdAdvice } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions, requireStoreId, formatStoreIdAdvice } from '../store/store-identity.ts';
 import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import {
   notPostQuantumWarning,
   type CreatedOwner,
   createOwner,
-  ownerDocument,
+  toOwnerDocument,
   planOwners,
 } from '../store/new-owners.ts';
 import { withStorage } from '../store/with-storage.ts';
@@ -66,7 +66,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
       return { files: keyFiles, begun: await readEpochStartTimes(store, epochs) };
     },
   );
-  const newest = Math.max(1, ...files.map(({ epoch = 1 }) => epoch));
+  const newestEpoch = Math.max(1, ...files.map(({ epoch = 1 }) => epoch));
   const credentials: ListedCredential[] = [];
   for (const file of options.credential) {
     const { credential, warnings } = await readCredentialFile(file);
@@ -76,7 +76,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
         `${file} was created by an earlier release, so a stolen maintenance key could disable it. Create it again with \`etcd-kloset keys ${describeRole(credential.role)}\``,
       );
     }
-    credentials.push({ file, credential, isGood: credential.current >= newest });
+    credentials.push({ file, credential, isGood: credential.current >= newestEpoch });
   }
   for (const { damage } of files) if (damage !== undefined) report.warn(damage);
   report.answer(
@@ -90,7 +90,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
         epoch: epoch ?? null,
         begins: (epoch === undefined ? undefined : begun.get(epoch)) ?? null,
       })),
-      ...credentials.map(credentialDocument),
+      ...credentials.map(toCredentialDocument),
     ],
     () =>
       formatTable(
@@ -107,15 +107,15 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
                 ? 'intact'
                 : formatEpochState(begun.get(epoch)),
           ]),
-          ...credentials.map(credentialRow),
+          ...credentials.map(toCredentialRow),
         ],
       ),
   );
-  const damaged = files.filter(({ damage }) => damage !== undefined).length;
+  const damagedCount = files.filter(({ damage }) => damage !== undefined).length;
   const isWithoutOwner = files.every(({ epoch }) => epoch !== undefined);
   if (isWithoutOwner) report.warn('the store has no owner key file, so no backup can be restored');
-  else if (damaged > 0) report.warn(`${plural(damaged, 'key file')} cannot be used`);
-  return isWithoutOwner || damaged > 0 ? 1 : 0;
+  else if (damagedCount > 0) report.warn(`${plural(damagedCount, 'key file')} cannot be used`);
+  return isWithoutOwner || damagedCount > 0 ? 1 : 0;
 };
 
 interface ListedCredential {
@@ -125,7 +125,7 @@ interface ListedCredential {
   readonly isGood: boolean;
 }
 
-function credentialDocument({ file, credential, isGood }: ListedCredential) {
+function toCredentialDocument({ file, credential, isGood }: ListedCredential) {
   return {
     name: file,
     label: null,
@@ -138,14 +138,14 @@ function credentialDocument({ file, credential, isGood }: ListedCredential) {
   };
 }
 
-function credentialRow({ file, credential, isGood }: ListedCredential): string[] {
-  const { role, current, issued } = credential;
+function toCredentialRow({ file, credential, isGood }: ListedCredential): string[] {
+  const { role, current: currentEpoch, issued } = credential;
   const onlyCluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
   const creationNote = issued === undefined ? '' : `, created ${formatTime(issued)}`;
   return [
     file,
-    `${describeRole(role)} key${onlyCluster === undefined ? '' : ` for ${onlyCluster}`}, epoch ${current}${creationNote}`,
+    `${describeRole(role)} key${onlyCluster === undefined ? '' : ` for ${onlyCluster}`}, epoch ${currentEpoch}${creationNote}`,
     isGood ? 'newest' : 'REPLACED',
   ];
 }
@@ -156,8 +156,8 @@ function formatEpochState(begins: string | undefined): string {
 }
 
 export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
-  const label = labelOfKeyFile(file.name);
-  const epoch = epochOfKeyFile(file.name);
+  const label = parseKeyFileLabel(file.name);
+  const epoch = parseKeyFileEpoch(file.name);
   if (file.removalMarker !== undefined) {
     const damage = `${file.name} was removed by an owner but has reappeared, and is ignored. Remove it again`;
     return { name: file.name, label, kinds: [], epoch, damage };
@@ -212,10 +212,10 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
       }
       const warning = notPostQuantumWarning(createdOwners);
       if (warning !== undefined) report.warn(warning);
-      report.done(createdOwners.map(ownerDocument), () =>
+      report.done(createdOwners.map(toOwnerDocument), () =>
         [
           ...createdOwners.map(({ label, keyFile }) => `added the owner ${label}: ${keyFile.name}`),
-          storeIdAdvice(store),
+          formatStoreIdAdvice(store),
         ].join('\n'),
       );
       return 0;
@@ -300,7 +300,7 @@ async function openWithRemainingOwner(
 
 /** @throws CliError `keys.of-epoch` */
 function requireOwnerKeyFile(name: string): void {
-  const epoch = epochOfKeyFile(name);
+  const epoch = parseKeyFileEpoch(name);
   if (epoch === undefined) return;
   throw new CliError(
     'keys.of-epoch',

@@ -1,13 +1,13 @@
 import {
-  firstKeyWithPrefix,
-  keyDocument,
+  findFirstKeyWithPrefix,
+  toKeyDocument,
   type KeyEntry,
   parseKey,
   type KeyRange,
   formatKey,
   type KeyView,
   formatLeaseId,
-  listingItemDocument,
+  toListingItemDocument,
   listFolder,
 } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
@@ -24,14 +24,14 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
     const count =
       options.recursive === true
         ? await report.list(view.entries(range), {
-            document: keyDocument,
+            document: toKeyDocument,
             text: isLong
               ? (entry) => `${formatSizeColumn(entry.valueSize)}${formatLongColumns(entry)}`
               : ({ latin1 }) => formatKey(latin1),
             ...(isLong && { head: `    SIZE${LONG_TITLES}` }),
           })
         : await report.list(listFolder(view, range), {
-            document: listingItemDocument,
+            document: toListingItemDocument,
             text: (level) =>
               `${formatCount(level.keys).padStart(9)}  ${formatSizeColumn(level.bytes)}` +
               (isLong ? formatLongColumns(level.entry, level.latin1) : `  ${formatKey(level.latin1)}`),
@@ -58,7 +58,7 @@ export async function resolvePrefix(
   const prefix = parseKey(prefixArgument);
   if (isPrefix) return prefix;
   const folder = Buffer.concat([prefix, Buffer.from('/')]);
-  return (await firstKeyWithPrefix(view, folder)) === undefined ? prefix : folder;
+  return (await findFirstKeyWithPrefix(view, folder)) === undefined ? prefix : folder;
 }
 
 // The columns have fixed widths, because the listing is streamed.

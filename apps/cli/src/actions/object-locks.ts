@@ -54,12 +54,12 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-    const days = options.days ?? (await defaultLockDays(storage, signal));
+    const days = options.days ?? (await getDefaultLockDays(storage, signal));
     const keyContext = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'keep', keyContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
     const extension = await extendLocks(store, { days, cluster, ring, signal });
-    const { before, until, extended, enough, failed, reason } = extension;
+    const { before: initialSurvey, until, extended, enough, failed, reason } = extension;
     report.answer(
       {
         store: storage.url,
@@ -68,20 +68,20 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
         extended,
         enough,
         failed: { ...failed, reason: reason ?? null },
-        before: lockSurveyDocument(before),
+        before: lockSurveyDocument(initialSurvey),
       },
       () =>
         [
-          ...formatLockSurvey(before, options.cluster),
+          ...formatLockSurvey(initialSurvey, options.cluster),
           `extended until ${formatTime(until.toISOString())}: ${extended}; already locked for more than half of ${plural(days, 'day')}: ${enough}`,
           ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
         ].join('\n'),
     );
-    return hasNoMissingOrUnreadableObjects(before) && failed.count === 0 ? 0 : 1;
+    return hasNoMissingOrUnreadableObjects(initialSurvey) && failed.count === 0 ? 0 : 1;
   });
 
 /** Returns the lock period from the store URL, or else the bucket's default. */
-async function defaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
+async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
   const lock = requireLockSupport(storage);
   const days = lock.requestedTerms?.days ?? (await lock.verify({ signal })).byDefault?.days;
   if (days !== undefined) return days;
@@ -101,14 +101,24 @@ function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSurvey): b
 }
 
 function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): string[] {
-  const { objects, bytes, locked, unlocked, unknown, soonest, latest, missing, doubtful, unreadable } =
-    survey;
+  const {
+    objects,
+    bytes,
+    locked,
+    unlocked,
+    unknown,
+    soonest: earliestExpiry,
+    latest: latestExpiry,
+    missing,
+    doubtful,
+    unreadable,
+  } = survey;
   return [
     `${plural(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${locked} locked, ${unlocked.count} unlocked`,
-    ...(soonest === undefined || latest === undefined
+    ...(earliestExpiry === undefined || latestExpiry === undefined
       ? []
       : [
-          `the first lock expires ${formatTime(soonest.toISOString())}, the last ${formatTime(latest.toISOString())}`,
+          `the first lock expires ${formatTime(earliestExpiry.toISOString())}, the last ${formatTime(latestExpiry.toISOString())}`,
         ]),
     ...formatObjectList(unknown, 'locked in a mode that this version does not know, and counted as locked'),
     ...formatObjectList(missing, 'needed but missing'),

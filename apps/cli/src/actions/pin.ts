@@ -16,9 +16,9 @@ export const pin: Action<typeof pinOptions> = async (invocation) => {
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
     const { cluster, id } = await findNamedSnapshot(store, ring, reference, options.cluster);
     await pinSnapshot(cluster, id, { until: options.until, signal, onWait: report.note });
-    const until = options.until?.toISOString();
-    report.done({ pinned: id, until: until ?? null }, () =>
-      until === undefined ? `pinned ${id}` : `pinned ${id} until ${formatTime(until)}`,
+    const pinnedUntil = options.until?.toISOString();
+    report.done({ pinned: id, until: pinnedUntil ?? null }, () =>
+      pinnedUntil === undefined ? `pinned ${id}` : `pinned ${id} until ${formatTime(pinnedUntil)}`,
     );
     return 0;
   });

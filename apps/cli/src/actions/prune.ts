@@ -46,24 +46,27 @@ export async function runPrune(
   });
   const namedClusters = await listClusters(store, ring);
   const names = new Map(namedClusters.map((each) => [each.cluster.id, each.name]));
-  const clusterName = ({ cluster: id }: PrunedCluster): string => names.get(id) ?? id;
-  for (const each of clusters) {
-    for (const warning of each.warnings) if (warning !== each.stopped?.message) report.warn(warning);
-    if (each.stopped === undefined) continue;
-    const { message, advice } = each.stopped;
-    report.warn(`${clusterName(each)} could not be pruned completely: ${message}. ${advice ?? ''}`.trim());
+  const getClusterName = ({ cluster: id }: PrunedCluster): string => names.get(id) ?? id;
+  for (const prunedCluster of clusters) {
+    for (const warning of prunedCluster.warnings)
+      if (warning !== prunedCluster.stopped?.message) report.warn(warning);
+    if (prunedCluster.stopped === undefined) continue;
+    const { message, advice } = prunedCluster.stopped;
+    report.warn(
+      `${getClusterName(prunedCluster)} could not be pruned completely: ${message}. ${advice ?? ''}`.trim(),
+    );
   }
   return {
     document: {
       dryRun: dryRun === true,
-      clusters: clusters.map((each) => prunedDocument(each, clusterName(each))),
+      clusters: clusters.map((each) => toPrunedDocument(each, getClusterName(each))),
     },
-    lines: clusters.flatMap((each) => formatPruned(each, clusterName(each), dryRun === true)),
+    lines: clusters.flatMap((each) => formatPruned(each, getClusterName(each), dryRun === true)),
     exitCode: (clusters.some(({ stopped }) => stopped !== undefined) ? 1 : 0) satisfies ExitCode as ExitCode,
   };
 }
 
-function prunedDocument(
+function toPrunedDocument(
   { removed, kept, followed, freed, waiting, stopped, warnings }: PrunedCluster,
   cluster: string,
 ) {

@@ -1,6 +1,6 @@
 import { type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';
 
 type Name = keyof typeof recoverOptions;
@@ -43,20 +43,23 @@ export function requireCompatibleOptions({
     const conflictingOption = conflictingOptions.find(isOnCommandLine);
     if (conflictingOption !== undefined)
       throw new UsageError(
-        `${flagName(mode)} and ${flagName(conflictingOption)} cannot be combined.`,
+        `${toFlagName(mode)} and ${toFlagName(conflictingOption)} cannot be combined.`,
         reason,
       );
     if (mode !== 'ssh' && snapshot !== undefined)
-      throw new UsageError(`${flagName(mode)} takes no snapshot.`, reason);
+      throw new UsageError(`${toFlagName(mode)} takes no snapshot.`, reason);
   }
   if (options.time !== undefined && options.revision !== undefined)
     throw new UsageError('--time and --revision exclude each other.', 'Give one of them.');
   // An empty variable in a script must not turn into a recovery of this machine.
-  const empty = (['ssh', 'rejoin'] as const).find(
+  const emptyOption = (['ssh', 'rejoin'] as const).find(
     (name) => isOnCommandLine(name) && options[name].length === 0,
   );
-  if (empty !== undefined)
-    throw new UsageError(`${flagName(empty)} names no host.`, `Give ${flagName(empty)} HOST,HOST,…`);
+  if (emptyOption !== undefined)
+    throw new UsageError(
+      `${toFlagName(emptyOption)} names no host.`,
+      `Give ${toFlagName(emptyOption)} HOST,HOST,…`,
+    );
   if (options.rejoin.length > 0 && options.ssh.length === 0) {
     throw new UsageError(
       '--rejoin needs --ssh.',

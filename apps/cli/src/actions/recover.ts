@@ -31,8 +31,8 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
 };
 
 function findTimeText(words: readonly string[]): string | undefined {
-  const at = words.findLastIndex((word) => /^--time(=|$)/.test(word));
-  return words[at] === '--time' ? words[at + 1] : words[at]?.slice('--time='.length);
+  const flagIndex = words.findLastIndex((word) => /^--time(=|$)/.test(word));
+  return words[flagIndex] === '--time' ? words[flagIndex + 1] : words[flagIndex]?.slice('--time='.length);
 }
 
 const REPEATED_OPTIONS = [
@@ -78,14 +78,14 @@ async function withOwnerStore<Result>(
   const { store: address } = invocation.options;
   if (address === undefined)
     throw new UsageError('--store is required.', 'Give --store STORE, or set ETCD_KLOSET_STORE.');
-  const withOwnerKey = {
+  const ownerKeyInvocation = {
     ...invocation,
     options: { ...invocation.options, store: address, writerKeyFile: undefined, keeperKeyFile: undefined },
     sourceOf: (option: keyof GivenKeys): Source =>
       option === 'identityFile' || option === 'passphraseFile' ? invocation.sourceOf(option) : 'default',
   };
   try {
-    return await withStore(withOwnerKey, 'decrypt', (store, ring) => {
+    return await withStore(ownerKeyInvocation, 'decrypt', (store, ring) => {
       // This throws if the key cannot decrypt data, before a plan is made.
       ring.dataPrivateKey(ring.epoch);
       return work({

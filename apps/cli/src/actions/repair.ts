@@ -14,7 +14,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type repairOptions } from '../commands/repair.ts';
-import { lossDocument } from '../output/snapshot-json.ts';
+import { toLossDocument } from '../output/snapshot-json.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { withStore } from '../store/with-store.ts';
@@ -60,19 +60,22 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
       };
     },
   );
-  const { done, failed, planned, left } = outcome;
-  for (const { step, error } of failed) report.warn(`${step.object}: ${describeError(error)}`);
+  const { done: completedSteps, failed: failedSteps, planned: plannedSteps, left } = outcome;
+  for (const { step, error } of failedSteps) report.warn(`${step.object}: ${describeError(error)}`);
   const toStepDocument = (step: RepairStep) => stepDocument(step, names);
   report.answer(
     {
-      done: done.map(toStepDocument),
-      failed: failed.map(({ step, error }) => ({ ...toStepDocument(step), error: describeError(error) })),
-      planned: planned.map(toStepDocument),
+      done: completedSteps.map(toStepDocument),
+      failed: failedSteps.map(({ step, error }) => ({
+        ...toStepDocument(step),
+        error: describeError(error),
+      })),
+      planned: plannedSteps.map(toStepDocument),
       left,
     },
     () => formatRepairResult(outcome),
   );
-  return failed.length + planned.length + left.length === 0 ? 0 : 1;
+  return failedSteps.length + plannedSteps.length + left.length === 0 ? 0 : 1;
 };
 
 function optionSourceIgnoringLimitedKeys(
@@ -127,7 +130,7 @@ function stepDocument(step: RepairStep, names: ReadonlyMap<string, string>) {
     cluster: step.cluster.id,
     clusterName: names.get(step.cluster.id) ?? null,
     text: formatStep(step),
-    lost: step.do === 'mark incomplete' ? lossDocument({ ...step.loss, keys: step.keys.length }) : null,
+    lost: step.do === 'mark incomplete' ? toLossDocument({ ...step.loss, keys: step.keys.length }) : null,
   };
 }
 

@@ -17,7 +17,7 @@ import { type restoreOptions } from '../commands/restore.ts';
 import { type OptionValues } from '../options/option.ts';
 import { formatCount } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
+import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
 /** The options of `restore`, plus its PREFIX argument as `below`. */
@@ -27,11 +27,14 @@ type RestoreOptions = OptionValues<typeof restoreOptions> & {
 };
 
 /** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
-function revisionArguments({ summary, original }: Pick<OpenedSnapshot, 'summary' | 'original'>): string[] {
+function buildRevisionArguments({
+  summary,
+  original,
+}: Pick<OpenedSnapshot, 'summary' | 'original'>): string[] {
   return original === undefined ? [] : ['--revision', String(summary.revision)];
 }
 
-function prefixArguments({ below, prefix }: RestoreOptions): string[] {
+function buildPrefixArguments({ below, prefix }: RestoreOptions): string[] {
   if (below === undefined) return [];
   return prefix === true ? [below, '--prefix'] : [below];
 }
@@ -55,10 +58,10 @@ export function buildOtherMemberCommands(
       PROGRAM,
       'restore',
       summary.id,
-      ...prefixArguments(options),
-      ...ownerKeyArguments(options),
-      ...locationArguments(snapshot, options),
-      ...revisionArguments(snapshot),
+      ...buildPrefixArguments(options),
+      ...buildOwnerKeyArguments(options),
+      ...buildLocationArguments(snapshot, options),
+      ...buildRevisionArguments(snapshot),
       ...['--data-dir', plan.dataDir.path],
       ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path]),
       ...['--name', name],
@@ -73,11 +76,11 @@ export function buildOtherMemberCommands(
  * Returns the arguments that locate the snapshot. They include the store id, so that a host that has never
  * seen the store rejects a different one.
  */
-function locationArguments(
+function buildLocationArguments(
   { summary, cluster }: Pick<OpenedSnapshot, 'summary' | 'cluster'>,
   { store }: Pick<RestoreOptions, 'store'>,
 ): string[] {
-  return [...storeArguments(store), '--store-id', cluster.store.id, '--cluster', summary.cluster];
+  return [...buildStoreArguments(store), '--store-id', cluster.store.id, '--cluster', summary.cluster];
 }
 
 /** Returns the steps that remain after the data directory has been restored. */
@@ -86,28 +89,28 @@ export function nextSteps(
   plan: DataDirPlan,
   alarms: readonly StoredAlarm[],
 ): string[] {
-  const ofKubernetes = isKubernetesSnapshot(summary);
+  const isKubernetes = isKubernetesSnapshot(summary);
   const { name = 'default', initialCluster } = plan;
   const isApart = plan.walDir !== undefined && plan.walDir.within === undefined;
   const folders = [plan.dataDir, ...(isApart ? [plan.walDir] : [])];
   const hasOtherMembers = (initialCluster?.size ?? 1) > 1;
   // The files get the owner of their folder, so only folders of root may need a chown.
-  const ofRoot = folders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
+  const rootOwnedFolders = folders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
   return [
-    ...(ofRoot.length > 0
+    ...(rootOwnedFolders.length > 0
       ? [
-          `If etcd does not run as root, change the owner of the files: ${shellCommand(['chown', '-R', 'etcd:', ...ofRoot.map(({ path: folder }) => folder)])}`,
+          `If etcd does not run as root, change the owner of the files: ${shellCommand(['chown', '-R', 'etcd:', ...rootOwnedFolders.map(({ path: folder }) => folder)])}`,
         ]
       : []),
     ...(hasOtherMembers
       ? ['Run the commands above on the other members, then start all of them at about the same time.']
       : []),
     `Start etcd: ${shellCommand(['etcd', '--name', name, '--data-dir', plan.dataDir.path, ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path])])} … with its own URLs and certificates` +
-      (ofKubernetes ? ' (a static pod starts when its manifest is back in /etc/kubernetes/manifests).' : '.'),
+      (isKubernetes ? ' (a static pod starts when its manifest is back in /etc/kubernetes/manifests).' : '.'),
     ...(alarms.length > 0
       ? ['Review the restored alarms: etcdctl alarm list; then etcdctl alarm disarm.']
       : []),
-    ...(ofKubernetes
+    ...(isKubernetes
       ? [
           (summary.kubernetes?.encrypted.length ?? 0) > 0
             ? 'Start the API servers with the EncryptionConfiguration from the time of the snapshot.'
@@ -143,7 +146,7 @@ export function commandsWithoutEtcdutl(
   const tool = isUpTo35 ? 'etcdctl' : 'etcdutl';
   // An etcd whose `--wal-dir` is empty would start a new WAL, so the WAL must be restored there too.
   const walDir = options.walDir === undefined ? undefined : path.resolve(options.walDir);
-  const inImage = [
+  const containerCommand = [
     tool,
     ...restoreArguments(
       resolveRestoreOptions({ summary }, options),
@@ -152,14 +155,14 @@ export function commandsWithoutEtcdutl(
       walDir && `/log/${path.basename(walDir)}`,
     ),
   ];
-  const toFile = [
+  const restoreToFileCommand = [
     PROGRAM,
     'restore',
     summary.id,
-    ...prefixArguments(options),
-    ...locationArguments(snapshot, options),
-    ...revisionArguments(snapshot),
-    ...ownerKeyArguments(options),
+    ...buildPrefixArguments(options),
+    ...buildLocationArguments(snapshot, options),
+    ...buildRevisionArguments(snapshot),
+    ...buildOwnerKeyArguments(options),
     ...['--output', file],
   ];
   const bindMountArguments = (folder: string, place: string): string[] => [
@@ -174,11 +177,11 @@ export function commandsWithoutEtcdutl(
     `Or run ${tool} from the etcd image on a control-plane host (see: crictl images | grep etcd)${
       isUpTo35 ? '; it must be 3.5.10 or later' : "; if the image lacks it, use etcd's own release image"
     }:`,
-    `  ${shellCommand(toFile)}`,
+    `  ${shellCommand(restoreToFileCommand)}`,
     "  IMAGE=$(ctr --namespace k8s.io images list --quiet | grep -m1 '/etcd:')",
-    `  ctr --namespace k8s.io run --rm --env ETCDCTL_API=3 ${shellCommand(mounts)} "$IMAGE" restore ${shellCommand(inImage)}`,
+    `  ctr --namespace k8s.io run --rm --env ETCDCTL_API=3 ${shellCommand(mounts)} "$IMAGE" restore ${shellCommand(containerCommand)}`,
     `  rm ${shellCommand([file])}`,
-    ...((inImage.find((word) => word.startsWith('--initial-cluster=')) ?? '').includes(',')
+    ...((containerCommand.find((word) => word.startsWith('--initial-cluster=')) ?? '').includes(',')
       ? [
           'Repeat this on the other members, with their own --name and --initial-advertise-peer-urls and the same token.',
         ]
@@ -224,7 +227,7 @@ export function formatRestoredRevision(
 }
 
 /** Returns the next steps for a restored snapshot file, as text and as a list of ready-to-run commands. */
-export function nextStepsForFile(
+export function listNextStepsForFile(
   { snapshot, bumpRevision: plannedBump }: Pick<RestorePlan, 'snapshot' | 'bumpRevision'>,
   { file, bumpRevision: inFile }: Pick<RestoredTo, 'file' | 'bumpRevision'>,
   options: BumpOptions,
@@ -236,14 +239,14 @@ export function nextStepsForFile(
     bumpRevision,
   });
   const sharedSettings = bumpRevision > 0 ? 'token and the same bump' : 'token';
-  const bumped = inFile > 0 ? ` The file already includes the bump by ${formatCount(inFile)}.` : '';
-  const unknown =
+  const bumpNote = inFile > 0 ? ` The file already includes the bump by ${formatCount(inFile)}.` : '';
+  const opaqueNote =
     snapshot.summary.encoding === 'opaque' && options.bumpRevision === undefined
       ? ` If this is a Kubernetes cluster (the snapshot could not be inspected), add --bump-revision=${KUBERNETES_BUMP} --mark-compacted.`
       : '';
   const instruction =
     'Restore every member of the new cluster from this same file, with the same ' +
-    `${sharedSettings}, but with its own name and peer URLs.${bumped}${unknown}`;
+    `${sharedSettings}, but with its own name and peer URLs.${bumpNote}${opaqueNote}`;
   return {
     steps: [instruction, ...commands.map(({ command }) => command)],
     text: [
@@ -255,7 +258,7 @@ export function nextStepsForFile(
 }
 
 /** Returns the steps that a Kubernetes cluster needs before etcd starts on the restored data directory. */
-export function stepsBeforeStart(
+export function listStepsBeforeStart(
   { summary, keySubset }: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   { dataDir: { path: dataDir } }: Pick<DataDirPlan, 'dataDir'>,
 ): string[] {
@@ -264,14 +267,14 @@ export function stepsBeforeStart(
     return [
       'Stop the API servers that use these keys, if they still run. The shared etcd keeps serving the other tenants.',
     ];
-  const place =
+  const mountNote =
     dataDir === KUBEADM_DATA_DIR
       ? ''
       : ` kubeadm's manifest mounts ${KUBEADM_DATA_DIR}: before you move the manifest back, replace that folder with ${dataDir}, ` +
         'or change hostPath in the manifest.';
   return [
     'Stop every API server, and etcd on every member, if they still run: static pods stop when their manifests are moved ' +
-      `out of /etc/kubernetes/manifests.${place}`,
+      `out of /etc/kubernetes/manifests.${mountNote}`,
   ];
 }
 

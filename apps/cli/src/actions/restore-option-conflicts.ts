@@ -1,7 +1,7 @@
 import { checkDataDirOptions } from '@etcd-kloset/restore';
 import { type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';
 import { pickBumpOptions } from './restore-advice.ts';
 
@@ -54,10 +54,10 @@ export function requireValidDestinationOptions({
     'initialAdvertisePeerUrls',
     ...(options.output === undefined ? (['bumpRevision', 'markCompacted'] as const) : []),
   ] as const;
-  const stray = onlyWithDataDir.find((name) => sourceOf(name) === 'command line');
-  if (stray !== undefined) {
+  const strayOption = onlyWithDataDir.find((name) => sourceOf(name) === 'command line');
+  if (strayOption !== undefined) {
     throw new UsageError(
-      `${flagName(stray)} applies only to a data directory.`,
+      `${toFlagName(strayOption)} applies only to a data directory.`,
       'Give --data-dir DIR as well.',
     );
   }

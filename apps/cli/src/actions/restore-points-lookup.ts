@@ -7,14 +7,14 @@ import {
 } from '@etcd-kloset/catalog';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
-import { type RevisionRange, revisionRange } from '@etcd-kloset/restore';
+import { type RevisionRange, getRevisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { formatCount, formatTime } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
-import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
+import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
 export type RestorePointsInvocation = Invocation<typeof restorePointsOptions>;
@@ -44,10 +44,10 @@ export function printRevisionLookup(
     cluster: base.cluster,
     snapshot: base.id,
     time: base.time,
-    ...revisionRange(base),
+    ...getRevisionRange(base),
     timeline: range.timeline.number,
     currentTimeline: range.isCurrentTimeline,
-    isFollowed: revision > revisionRange(base).to,
+    isFollowed: revision > getRevisionRange(base).to,
     command: restoreCommand(base, ['--revision', String(revision)], invocation),
   }));
   report.answer(matches, () =>
@@ -77,17 +77,19 @@ export function formatTimeline(number: number, isCurrent: boolean): string {
 function revisionNotFoundError(ranges: readonly RestorePoints[], revision: number): CliError {
   const rangeBefore = ranges.filter(({ to }) => to < revision).sort((a, b) => b.to - a.to)[0];
   const rangeAfter = ranges.filter(({ from }) => from > revision).sort((a, b) => a.from - b.from)[0];
-  const describe = (nearest: number, { id, cluster }: SnapshotSummary): string =>
+  const describeNearestPoint = (nearest: number, { id, cluster }: SnapshotSummary): string =>
     `${nearest} (snapshot ${id} of ${cluster})`;
-  const nearest = [
-    ...(rangeBefore === undefined ? [] : [describe(rangeBefore.to, rangeBefore.snapshots.at(-1)!)]),
-    ...(rangeAfter === undefined ? [] : [describe(rangeAfter.from, rangeAfter.snapshots[0]!)]),
+  const nearestPoints = [
+    ...(rangeBefore === undefined
+      ? []
+      : [describeNearestPoint(rangeBefore.to, rangeBefore.snapshots.at(-1)!)]),
+    ...(rangeAfter === undefined ? [] : [describeNearestPoint(rangeAfter.from, rangeAfter.snapshots[0]!)]),
   ];
   return new CliError('moment.none', `no snapshot holds revision ${revision}`, {
     advice:
-      nearest.length === 0
+      nearestPoints.length === 0
         ? 'Run `etcd-kloset snapshots` to list the snapshots.'
-        : `The nearest restorable revisions: ${nearest.join(' and ')}.`,
+        : `The nearest restorable revisions: ${nearestPoints.join(' and ')}.`,
   });
 }
 
@@ -106,26 +108,29 @@ function findAroundTime(
   at: Date,
   invocation: RestorePointsInvocation,
 ) {
-  const before = intact.findLast(({ time }) => Date.parse(time) <= at.getTime());
-  const after = intact.find(({ time }) => Date.parse(time) > at.getTime());
-  const timelineRanges = ranges.filter(({ timeline }) => timeline.snapshots.some((each) => each === before));
+  const snapshotBefore = intact.findLast(({ time }) => Date.parse(time) <= at.getTime());
+  const snapshotAfter = intact.find(({ time }) => Date.parse(time) > at.getTime());
+  const timelineRanges = ranges.filter(({ timeline }) =>
+    timeline.snapshots.some((each) => each === snapshotBefore),
+  );
   const point =
-    timelineRanges[0] && Date.parse(before!.time) < at.getTime()
+    timelineRanges[0] && Date.parse(snapshotBefore!.time) < at.getTime()
       ? findRevisionAtTime(timelineRanges[0].timeline, at)
       : undefined;
   const base = point && chooseBaseSnapshot(timelineRanges, point.revision);
-  const continuesBefore = timelineRanges[0]?.timeline.snapshots.some((each) => each === after) === true;
+  const continuesBefore =
+    timelineRanges[0]?.timeline.snapshots.some((each) => each === snapshotAfter) === true;
   return {
     cluster: intact[0]!.cluster,
     at: at.toISOString(),
     before:
-      before === undefined
+      snapshotBefore === undefined
         ? null
         : {
-            snapshot: before.id,
-            time: before.time,
-            revision: before.revision,
-            command: restoreCommand(before, [], invocation),
+            snapshot: snapshotBefore.id,
+            time: snapshotBefore.time,
+            revision: snapshotBefore.revision,
+            command: restoreCommand(snapshotBefore, [], invocation),
           },
     followed:
       point === undefined || base === undefined
@@ -137,17 +142,20 @@ function findAroundTime(
             command: restoreCommand(base, ['--revision', String(point.revision)], invocation),
           },
     after:
-      after === undefined
+      snapshotAfter === undefined
         ? null
         : {
-            snapshot: after.id,
-            time: after.time,
-            from: Math.max(revisionRange(after).from, continuesBefore ? before!.revision : 0),
-            to: revisionRange(after).to,
+            snapshot: snapshotAfter.id,
+            time: snapshotAfter.time,
+            from: Math.max(
+              getRevisionRange(snapshotAfter).from,
+              continuesBefore ? snapshotBefore!.revision : 0,
+            ),
+            to: getRevisionRange(snapshotAfter).to,
             // Without a change log, only the Lease objects of Kubernetes date a revision.
             command: restoreCommand(
-              after,
-              isKubernetesSnapshot(after) ? ['--time', at.toISOString()] : ['--revision', 'N'],
+              snapshotAfter,
+              isKubernetesSnapshot(snapshotAfter) ? ['--time', at.toISOString()] : ['--revision', 'N'],
               invocation,
             ),
           },
@@ -161,7 +169,7 @@ function formatAroundTime({
   followed,
   after,
 }: ReturnType<typeof findAroundTime>): string {
-  const uncertain =
+  const uncertaintyNote =
     followed?.uncertainUpTo === null || followed === null
       ? ''
       : `; revisions up to ${formatCount(followed.uncertainUpTo)} may also be from before that time`;
@@ -178,7 +186,7 @@ function formatAroundTime({
         'change log',
         followed === null
           ? undefined
-          : `revision ${formatCount(followed.revision)}, written ${formatTime(followed.written)}${uncertain}\n${followed.command}`,
+          : `revision ${formatCount(followed.revision)}, written ${formatTime(followed.written)}${uncertaintyNote}\n${followed.command}`,
       ],
       [
         'snapshot after',
@@ -204,10 +212,10 @@ function restoreCommand(
   words: readonly string[],
   { options, arguments: keys }: RestorePointsInvocation,
 ): string {
-  const key = ownerKeyArguments(options);
+  const key = buildOwnerKeyArguments(options);
   return shellCommand([
     ...[PROGRAM, 'restore', id, ...keys, ...(options.prefix === true ? ['--prefix'] : []), ...words],
-    ...[...storeArguments(options.store), '--cluster', cluster],
+    ...[...buildStoreArguments(options.store), '--cluster', cluster],
     ...(key.length === 0 ? ['--key-file', 'FILE'] : key),
     ...['--output', 'snapshot.db'],
   ]);

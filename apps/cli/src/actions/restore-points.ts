@@ -1,14 +1,14 @@
 import {
   listPrefixChanges,
   type PrefixChanges,
-  rangeEndTime,
+  getRangeEndTime,
   readRestorePoints,
   type RestorePointCatalog,
   type RestorePoints,
 } from '@etcd-kloset/catalog';
-import { ChangeLogVersions, formatKey, latin1 } from '@etcd-kloset/inspect';
+import { ChangeLogVersions, formatKey, decodeLatin1 } from '@etcd-kloset/inspect';
 import { type Cluster, requireCluster, selectClusters } from '@etcd-kloset/kloset';
-import { revisionRange } from '@etcd-kloset/restore';
+import { getRevisionRange } from '@etcd-kloset/restore';
 import { type Action } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
@@ -72,7 +72,7 @@ async function printChanges(
     for await (const change of listPrefixChanges({ cluster, summaries, changeLog, signal }, prefix))
       changes.push(change);
   }
-  if (changes.length === 0) report.note(`no key under ${formatKey(latin1(prefix))} was changed`);
+  if (changes.length === 0) report.note(`no key under ${formatKey(decodeLatin1(prefix))} was changed`);
   const document = changes.map(({ summary, after = null, until: time, largestDeletion, ...counts }) => ({
     cluster: summary.cluster,
     snapshot: summary.id,
@@ -140,31 +140,31 @@ function printRanges(ranges: readonly RestorePoints[], { report }: RestorePoints
         formatCount(range.to),
         range.verifiedUpTo === undefined ? '-' : formatCount(range.verifiedUpTo),
         range.previous === undefined ? '-' : formatTime(range.previous.time),
-        formatTime(rangeEndTime(range)),
+        formatTime(getRangeEndTime(range)),
         formatCount(range.snapshots.length),
         range.snapshots.at(-1)!.id,
       ]),
     );
-  report.answer(ranges.map(rangeDocument), () => (ranges.length === 0 ? '' : formatRows()));
+  report.answer(ranges.map(toRangeDocument), () => (ranges.length === 0 ? '' : formatRows()));
 }
 
-function rangeDocument(range: RestorePoints) {
+function toRangeDocument(range: RestorePoints) {
   const { from, to, snapshots, previous, timeline, isCurrentTimeline, verifiedUpTo = null } = range;
-  const last = snapshots.at(-1)!;
+  const lastSnapshot = snapshots.at(-1)!;
   return {
-    cluster: last.cluster,
-    clusterId: last.etcd.clusterId ?? null,
+    cluster: lastSnapshot.cluster,
+    clusterId: lastSnapshot.etcd.clusterId ?? null,
     timeline: timeline.number,
     currentTimeline: isCurrentTimeline,
     from,
     to,
     verifiedUpTo,
     beginsAfter: previous?.time ?? null,
-    ends: rangeEndTime(range),
+    ends: getRangeEndTime(range),
     snapshots: snapshots.map((summary) => ({
       snapshot: summary.id,
       time: summary.time,
-      ...revisionRange(summary),
+      ...getRevisionRange(summary),
     })),
   };
 }

@@ -1,10 +1,10 @@
-import { toTextOrBase64Field, formatKey, latin1 } from '@etcd-kloset/inspect';
+import { toTextOrBase64Field, formatKey, decodeLatin1 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot, SnapshotOperationError, tuneGcForStreaming } from '@etcd-kloset/snapshot-io';
 import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 import {
   type AttachedFile,
-  attachmentNotes,
-  chunksOfSnapshot,
+  listAttachmentNotes,
+  listSnapshotChunks,
   type DataDirPlan,
   describeSnapshotOrigin,
   planDataDir,
@@ -35,10 +35,10 @@ import { withStore } from '../store/with-store.ts';
 import { buildLaterRestoreWords } from '../thaw/later-restore.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import {
-  nextStepsForFile,
+  listNextStepsForFile,
   commandsWithoutEtcdutl,
   chooseFileBump,
-  stepsBeforeStart,
+  listStepsBeforeStart,
   nextSteps,
   buildOtherMemberCommands,
   formatRestoredRevision,
@@ -81,7 +81,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     }
     const plan = await planRestore(point, { ...options, ...fileBump, prefix }, signal);
     report.note(`restore point: ${formatRestorePoint(plan)}`);
-    [...plan.notes.slice(point.notes.length), ...attachmentNotes(snapshot.summary)].forEach(report.note);
+    [...plan.notes.slice(point.notes.length), ...listAttachmentNotes(snapshot.summary)].forEach(report.note);
     plan.warnings.slice(point.warnings.length).forEach(report.warn);
     if (output !== undefined) await restoreSnapshotFile(plan, output, fileBump!.isInFile, invocation);
     else await restoreDataDirectory(plan, dataDir!, store.storage.url, invocation);
@@ -94,7 +94,7 @@ function buildThawRequest(
   { cluster, summary, map }: OpenedSnapshot,
   { options, signal }: RestoreInvocation,
 ): ThawRequest {
-  const chunks = chunksOfSnapshot(
+  const chunks = listSnapshotChunks(
     { summary, map },
     {
       database:
@@ -185,22 +185,22 @@ async function restoreSnapshotFile(
   const { summary } = snapshot;
   const attachments = await prepareAttachments(snapshot, invocation);
   tuneGcForStreaming();
-  const restored = await restoreToFile(snapshot, output, {
+  const restoredFile = await restoreToFile(snapshot, output, {
     bumpRevision: isBumpInFile ? plan.bumpRevision : 0,
     progress: report.progress,
     note: report.note,
     warn: report.warn,
     signal,
   });
-  const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restored;
+  const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restoredFile;
   const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
-  const next = nextStepsForFile(plan, restored, options);
+  const followUpSteps = listNextStepsForFile(plan, restoredFile, options);
   // --json: with --output
   report.answer(
     {
       snapshot: summary.id,
       cluster: summary.cluster,
-      ...prefixDocument(snapshot),
+      ...toPrefixDocument(snapshot),
       storeId: snapshot.cluster.store.id,
       file,
       size,
@@ -215,7 +215,7 @@ async function restoreSnapshotFile(
       alarms: baseState.alarms,
       attachments: writtenAttachments,
       warnings,
-      next: next.steps,
+      next: followUpSteps.steps,
     },
     () =>
       [
@@ -224,7 +224,7 @@ async function restoreSnapshotFile(
           ['snapshot', summary.id],
           ['keys', formatPrefixSummary(snapshot)],
           ['store', snapshot.cluster.store.id],
-          ['revision', formatRestoredRevision(snapshot, restored)],
+          ['revision', formatRestoredRevision(snapshot, restoredFile)],
           ['size', `${formatBytes(size)}, SHA-256 ${sha256} (of the whole file)`],
           [
             'status hash',
@@ -235,7 +235,7 @@ async function restoreSnapshotFile(
           ['attachments', formatAttachments(writtenAttachments, options.attachments)],
         ]),
         '',
-        next.text,
+        followUpSteps.text,
       ].join('\n'),
   );
 }
@@ -270,14 +270,14 @@ async function restoreDataDirectory(
     below: prefixArgument,
     store,
   });
-  const next = [...stepsBeforeStart(snapshot, plan), ...nextSteps(snapshot, plan, alarms)];
+  const followUpSteps = [...listStepsBeforeStart(snapshot, plan), ...nextSteps(snapshot, plan, alarms)];
   const { tool, name, bumpRevision } = plan;
   // --json: with --data-dir
   report.answer(
     {
       snapshot: summary.id,
       cluster: summary.cluster,
-      ...prefixDocument(snapshot),
+      ...toPrefixDocument(snapshot),
       storeId: snapshot.cluster.store.id,
       dataDir,
       walDir: walDir ?? null,
@@ -297,7 +297,7 @@ async function restoreDataDirectory(
       attachments: writtenAttachments,
       warnings: [...restorePlan.warnings, ...plan.warnings],
       otherMembers: otherMemberCommands,
-      next,
+      next: followUpSteps,
     },
     () =>
       [
@@ -326,13 +326,13 @@ async function restoreDataDirectory(
             ]),
         '',
         'Next:',
-        ...next.map((step, at) => `  ${at + 1}. ${step}`),
+        ...followUpSteps.map((step, at) => `  ${at + 1}. ${step}`),
       ].join('\n'),
   );
 }
 
 /** Returns the extra `--json` fields of a restore that was limited to a prefix. */
-function prefixDocument({ keySubset }: OpenedSnapshot) {
+function toPrefixDocument({ keySubset }: OpenedSnapshot) {
   return keySubset === undefined
     ? {}
     : { ...toTextOrBase64Field('prefix', keySubset.prefix), keys: keySubset.keys };
@@ -344,7 +344,7 @@ function prefixDocument({ keySubset }: OpenedSnapshot) {
  */
 function formatPrefixSummary({ keySubset, summary }: OpenedSnapshot): string | undefined {
   if (keySubset === undefined) return undefined;
-  const subsetText = `${formatCount(keySubset.keys)} under ${formatKey(latin1(keySubset.prefix))}`;
+  const subsetText = `${formatCount(keySubset.keys)} under ${formatKey(decodeLatin1(keySubset.prefix))}`;
   return `${subsetText}; all ${formatCount(summary.rows.total)} rows match their backed-up checksums`;
 }
 

@@ -1,12 +1,12 @@
 import { formatNameList } from '@etcd-kloset/errors';
-import { clusterByName, ownerRing } from '@etcd-kloset/kloset';
+import { clusterByName, createOwnerRing } from '@etcd-kloset/kloset';
 import { formatChecks, hasFailed, runOnAll, WaitNotices } from '@etcd-kloset/recover';
 import { toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { retentionOptions, type setupOptions } from '../commands/setup.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { requireYes } from '../output/confirmation.ts';
 import { checkInstallation, type SetupCheck } from '../setup/check-hosts.ts';
 import { confirmPlan, findHostPolicy, findRetentionCommand, formatPolicy } from '../setup/confirm-plan.ts';
@@ -22,15 +22,15 @@ import { UsageError } from '../usage-error.ts';
 export const setup: Action<typeof setupOptions> = async (invocation) => {
   requireCompatibleSetupOptions(invocation);
   const { options, report, ask } = invocation;
-  const waits = new WaitNotices(report.note);
+  const waitNotices = new WaitNotices(report.note);
   const session: Session = {
     ...invocation,
-    waits,
-    ask: ask && ((question) => waits.pauseFor(ask(question))),
+    waits: waitNotices,
+    ask: ask && ((question) => waitNotices.pauseFor(ask(question))),
     report: {
       ...report,
       note(sentence) {
-        waits.noteOutput();
+        waitNotices.noteOutput();
         report.note(sentence);
       },
     },
@@ -39,28 +39,29 @@ export const setup: Action<typeof setupOptions> = async (invocation) => {
     return await withHosts(session, async (hosts, unreachable) => {
       if (options.remove === true) return removeInstallation(session, hosts);
       if (options.check !== true)
-        return install(session, await confirmPlan(session, await planSetup(session, hosts)));
+        return installOnHosts(session, await confirmPlan(session, await planSetup(session, hosts)));
       const checks: SetupCheck[] = [
         ...unreachable.map(
           ({ name, reason }) => ({ name: 'hosts', status: 'failed', detail: `${name}: ${reason}` }) as const,
         ),
         ...(await checkInstallation(session, hosts)),
       ];
-      const ok = !checks.some(hasFailed);
+      const hasPassed = !checks.some(hasFailed);
       // --json: with --check
-      report.answer({ ok, checks }, () => formatChecks(checks));
-      return ok ? 0 : 1;
+      report.answer({ ok: hasPassed, checks }, () => formatChecks(checks));
+      return hasPassed ? 0 : 1;
     });
   } finally {
-    waits.stop();
+    waitNotices.stop();
   }
 };
 
 function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof setupOptions>): void {
   if (sourceOf('ssh') === 'command line' && options.ssh.length === 0)
     throw new UsageError('--ssh names no host.');
-  const repeated = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
-  if (repeated !== undefined) throw new UsageError(`${repeated} is named twice.`, 'Name each host once.');
+  const repeatedHost = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
+  if (repeatedHost !== undefined)
+    throw new UsageError(`${repeatedHost} is named twice.`, 'Name each host once.');
   const [mode, otherMode] = (['check', 'remove'] as const).filter((name) => options[name] === true);
   const changes = [
     'interval',
@@ -73,10 +74,10 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
   const conflict =
     otherMode ?? changes.find((name) => sourceOf(name as keyof typeof options) === 'command line');
   if (mode !== undefined && conflict !== undefined)
-    throw new UsageError(`--${mode} and ${flagName(conflict)} cannot be combined.`);
+    throw new UsageError(`--${mode} and ${toFlagName(conflict)} cannot be combined.`);
 }
 
-function install(session: Session, plan: Plan): Promise<ExitCode> {
+function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
   const { report } = session;
   const { role, hosts, address, survey, cluster } = plan;
   report.adviseOnFailure(
@@ -86,12 +87,12 @@ function install(session: Session, plan: Plan): Promise<ExitCode> {
     const sheet = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
     report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
     await runOnAll(session, hosts, (host) => host.run.install(buildHostFiles(plan, host, bundle)));
-    const backups = role === 'member' ? clusterByName(store, ownerRing(bundle), cluster!) : undefined;
+    const backups = role === 'member' ? clusterByName(store, createOwnerRing(bundle), cluster!) : undefined;
     const checks = [...(await startAndTest(session, plan, backups)), checkProtection(plan)];
-    const ok = !checks.some(hasFailed);
+    const hasPassed = !checks.some(hasFailed);
     report.answer(
       {
-        ok,
+        ok: hasPassed,
         store: toPortableAddress(store.storage.url),
         storeId: store.id,
         cluster: cluster ?? null,
@@ -103,9 +104,11 @@ function install(session: Session, plan: Plan): Promise<ExitCode> {
         checks,
       },
       () =>
-        [formatChecks(checks), ...listNextSteps(session, plan, sheet), formatVerdict(plan, ok)].join('\n\n'),
+        [formatChecks(checks), ...listNextSteps(session, plan, sheet), formatVerdict(plan, hasPassed)].join(
+          '\n\n',
+        ),
     );
-    return ok ? 0 : 1;
+    return hasPassed ? 0 : 1;
   });
 }
 
@@ -144,9 +147,9 @@ function formatVerdict({ role, cluster }: Plan, ok: boolean): string {
 async function removeInstallation(session: Session, hosts: readonly Host[]): Promise<ExitCode> {
   requireNoForeignUnits(hosts);
   // An interrupted removal may have left only the program.
-  const installed = hosts.filter((host) => isConfigured(host) || host.program.state !== 'missing');
-  const names = installed.map(({ name }) => name);
-  if (installed.length === 0) {
+  const installedHosts = hosts.filter((host) => isConfigured(host) || host.program.state !== 'missing');
+  const names = installedHosts.map(({ name }) => name);
+  if (installedHosts.length === 0) {
     throw new CliError(
       'setup.not-installed',
       `nothing is installed on ${formatNameList(hosts.map(({ name }) => name))}`,
@@ -157,7 +160,7 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
     `Plan: stop all backups on ${formatNameList(names)}, and remove the units, keys, credentials and program there. The store stays.`,
     'setup.not-agreed',
   );
-  await runOnAll(session, installed, ({ run }) => run.remove());
+  await runOnAll(session, installedHosts, ({ run }) => run.remove());
   // --json: with --remove
   session.report.done(
     { removed: names },

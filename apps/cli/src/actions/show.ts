@@ -5,9 +5,9 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
-import { lossDocument, snapshotDocument } from '../output/snapshot-json.ts';
+import { toLossDocument, toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
-import { contentFields, hashFields, formatProof } from '../output/snapshot-text.ts';
+import { listContentFields, hashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 import { chooseKey } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
@@ -29,7 +29,7 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
         : undefined,
     };
   });
-  report.answer(snapshotDetailsDocument(summary, loss, counts), () =>
+  report.answer(toSnapshotDetailsDocument(summary, loss, counts), () =>
     formatSnapshotDetails(summary, loss, counts),
   );
   return 0;
@@ -47,13 +47,13 @@ async function countKeysUnlessFrozen(count: () => Promise<KeyCounts>): Promise<K
 
 type Counts = KeyCounts | 'frozen' | undefined;
 
-function snapshotDetailsDocument(summary: SnapshotSummary, loss: Loss | undefined, counts: Counts) {
+function toSnapshotDetailsDocument(summary: SnapshotSummary, loss: Loss | undefined, counts: Counts) {
   const { keys = null, prefixes = null } = counts === undefined || counts === 'frozen' ? {} : counts;
   return {
-    ...snapshotDocument(summary),
+    ...toSnapshotDocument(summary),
     buckets: summary.buckets.map(({ name, rows, bytes }) => ({ name, rows, bytes })),
     stream: summary.stream,
-    lost: loss === undefined ? null : lossDocument(loss),
+    lost: loss === undefined ? null : toLossDocument(loss),
     keys,
     prefixes,
   };
@@ -65,7 +65,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
     [
       `snapshot ${id} of ${cluster}`,
       formatFields([
-        ...contentFields(summary),
+        ...listContentFields(summary),
         ['rows', `${formatCount(rows.total)}, ${formatCount(rows.new)} of them new`],
         [
           'stream',
@@ -86,16 +86,16 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
         ['created with', `${tool.name} ${tool.version}`],
       ]),
     ].join('\n'),
-    ...(summary.hashKV.length === 0 ? [] : [membersTable(summary)]),
-    ...(summary.buckets.length === 0 ? [] : [bucketsTable(summary)]),
+    ...(summary.hashKV.length === 0 ? [] : [formatMembersTable(summary)]),
+    ...(summary.buckets.length === 0 ? [] : [formatBucketsTable(summary)]),
     ...formatKeyCountSection(summary, counts),
-    ...(attachments.length === 0 ? [] : [attachmentsTable(summary)]),
+    ...(attachments.length === 0 ? [] : [formatAttachmentsTable(summary)]),
     ...[...encryptionNotes(summary), ...warnings.map((warning) => `warning during the backup: ${warning}`)],
   ];
   return sections.join('\n\n');
 }
 
-function membersTable({ hashKV }: SnapshotSummary): string {
+function formatMembersTable({ hashKV }: SnapshotSummary): string {
   return formatTable(
     [
       { title: 'MEMBER' },
@@ -116,7 +116,7 @@ function membersTable({ hashKV }: SnapshotSummary): string {
   );
 }
 
-function bucketsTable({ buckets }: SnapshotSummary): string {
+function formatBucketsTable({ buckets }: SnapshotSummary): string {
   return formatTable(
     [{ title: 'BUCKET' }, { title: 'ROWS', right: true }, { title: 'BYTES', right: true }],
     buckets.map(({ name, rows, bytes }) => [name, formatCount(rows), formatBytes(bytes)]),
@@ -151,7 +151,7 @@ function formatKeyCountSection({ encoding }: SnapshotSummary, counts: Counts): s
   ];
 }
 
-function attachmentsTable({ attachments }: SnapshotSummary): string {
+function formatAttachmentsTable({ attachments }: SnapshotSummary): string {
   return formatTable(
     [{ title: 'ATTACHED' }, { title: 'SIZE', right: true }, { title: 'MODE', right: true }],
     attachments.map(({ name, size, mode }) => [name, formatBytes(size), mode.toString(8).padStart(4, '0')]),

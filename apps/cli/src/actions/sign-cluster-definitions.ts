@@ -40,7 +40,7 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
     const unsignedDefinitions = await listUnsignedDefinitions(store, ring, [createPublicKey(key)]);
     const printResult = (isSigned: boolean, sentence: string): void =>
       report.answer(
-        { signed: isSigned, definitions: unsignedDefinitions.map(definitionDocument) },
+        { signed: isSigned, definitions: unsignedDefinitions.map(toDefinitionDocument) },
         () => sentence,
       );
     if (unsignedDefinitions.length === 0) {
@@ -50,7 +50,7 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
     report.explain(unsignedDefinitions.map(formatDefinition).join('\n'));
     if (
       options.yes !== true &&
-      (await ask?.(confirmationPrompt(unsignedDefinitions.length)))?.trim() !== 'yes'
+      (await ask?.(formatConfirmationPrompt(unsignedDefinitions.length)))?.trim() !== 'yes'
     ) {
       printResult(
         false,
@@ -68,11 +68,11 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
   });
 };
 
-function confirmationPrompt(count: number): string {
+function formatConfirmationPrompt(count: number): string {
   return `Are these your servers, and may they receive these credentials? Type yes to sign ${plural(count, 'definition')}: `;
 }
 
-function definitionDocument({ name, number, created, reach }: UnsignedDefinition) {
+function toDefinitionDocument({ name, number, created, reach }: UnsignedDefinition) {
   return { cluster: name, number, created, ...reach };
 }
 

@@ -2,7 +2,7 @@ import { type ListedSnapshot, listSnapshots, requireCluster, selectClusters } fr
 import { type Action } from '../commands/command.ts';
 import { type snapshotsOptions } from '../commands/snapshots.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
-import { snapshotDocument } from '../output/snapshot-json.ts';
+import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatTime } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
@@ -21,20 +21,24 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     );
   }
   allowYoungGenerationGrowth();
-  const { listed, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
-    await requireCluster(store, ring, options.cluster);
-    const clusters = await selectClusters(store, ring, options.cluster);
-    const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
-    return { listed: list.snapshots, unreadable: list.unreadable };
-  });
-  const matchingSnapshots = listed.filter(({ summary: { labels } }) =>
+  const { listed: listedSnapshots, unreadable: unreadableSnapshots } = await withStore(
+    invocation,
+    'read',
+    async (store, ring) => {
+      await requireCluster(store, ring, options.cluster);
+      const clusters = await selectClusters(store, ring, options.cluster);
+      const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
+      return { listed: list.snapshots, unreadable: list.unreadable };
+    },
+  );
+  const matchingSnapshots = listedSnapshots.filter(({ summary: { labels } }) =>
     options.label.every(([key, value]) => labels[key] === value),
   );
   const lateSnapshots = matchingSnapshots
     .filter((each) => each.late === 'after')
     .map(({ summary }) => summary);
-  for (const [cluster, ofCluster] of Map.groupBy(lateSnapshots, (summary) => summary.cluster)) {
-    const ids = ofCluster.map(({ id }) => id);
+  for (const [cluster, clusterSnapshots] of Map.groupBy(lateSnapshots, (summary) => summary.cluster)) {
+    const ids = clusterSnapshots.map(({ id }) => id);
     const { cause, remedy } = describeRevokedKey(ids);
     report.warn(`${cluster}: ${cause} ${remedy}`);
   }
@@ -45,14 +49,14 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
   }
   report.answer(
     matchingSnapshots.map((each) => ({
-      ...snapshotDocument(each.summary),
+      ...toSnapshotDocument(each.summary),
       endedKeys: each.late === 'after',
       pinned: each.isPinned,
       incomplete: each.isIncomplete,
     })),
     () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots)),
   );
-  return reportUnreadable(unreadable, report);
+  return reportUnreadable(unreadableSnapshots, report);
 };
 
 function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {

@@ -16,8 +16,8 @@ export const stats: Action<typeof statsOptions> = async (invocation) => {
   // --json: with --sizes
   report.answer(
     {
-      clusters: clusters.map(({ cluster, ...sizes }) => ({ cluster, ...sizesDocument(sizes) })),
-      total: sizesDocument(total),
+      clusters: clusters.map(({ cluster, ...sizes }) => ({ cluster, ...toSizesDocument(sizes) })),
+      total: toSizesDocument(total),
     },
     () =>
       formatTable(
@@ -38,7 +38,7 @@ export const stats: Action<typeof statsOptions> = async (invocation) => {
   return reportUnreadable(unreadable, report);
 };
 
-function sizesDocument({ snapshots, streamed, kept, objects }: Sizes) {
+function toSizesDocument({ snapshots, streamed, kept, objects }: Sizes) {
   return { snapshots, bytes: { streamed, kept }, ratio: kept === 0 ? null : streamed / kept, objects };
 }
 

@@ -137,13 +137,13 @@ function quoteLabelValue(label: string): string {
 
 /** Replaces the file atomically and makes it world-readable, because the collector may read it at any time and as another user. */
 export async function writeTextfile(file: string, text: string): Promise<void> {
-  const partial = `${file}.${randomBytes(4).toString('hex')}`;
+  const temporaryFile = `${file}.${randomBytes(4).toString('hex')}`;
   try {
-    await writeFile(partial, text, { flag: 'wx' });
-    await chmod(partial, 0o644);
-    await rename(partial, file);
+    await writeFile(temporaryFile, text, { flag: 'wx' });
+    await chmod(temporaryFile, 0o644);
+    await rename(temporaryFile, file);
   } catch (error) {
-    await rm(partial, { force: true });
+    await rm(temporaryFile, { force: true });
     throw new CliError('output.failed', `the file ${file} cannot be written`, {
       advice:
         'Give a file in an existing folder, such as the --collector.textfile.directory of node_exporter.',

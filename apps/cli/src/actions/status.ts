@@ -45,20 +45,20 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     await writeTextfile(textfile, formatPrometheusMetrics(result, url, policy));
   };
   const printResult = ({ clusters, list }: StoreStatus): boolean => {
-    const ok = !list.problems.some(isFailure);
+    const isHealthy = !list.problems.some(isFailure);
     const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
     report.answer(
       {
-        ok,
+        ok: isHealthy,
         maxAgeSeconds: toSeconds(maxAge),
         maxDrillAgeSeconds: toSeconds(requireDrill),
         maxBehindSeconds: toSeconds(maxLag),
-        problems: list.problems.map(problemDocument),
-        clusters: clusters.map((state) => clusterDocument(state, now)),
+        problems: list.problems.map(toProblemDocument),
+        clusters: clusters.map((state) => toClusterDocument(state, now)),
       },
       () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),
     );
-    return ok;
+    return isHealthy;
   };
   const { clusters, list, url, suggestion } = await withStore(invocation, 'read', async (store, ring) => {
     if (options.acknowledge === true) await acknowledgeProblems(store, ring, policy, report);
@@ -100,9 +100,9 @@ async function acknowledgeProblems(
   report: Report,
 ): Promise<void> {
   const { problems } = (await readStoreStatus(store, ring, policy)).list;
-  const open = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
-  if (open.length === 0) report.note('no open problem needs to be acknowledged');
-  for (const { clusters, acknowledgement, cause } of open) {
+  const acknowledgedProblems = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
+  if (acknowledgedProblems.length === 0) report.note('no open problem needs to be acknowledged');
+  for (const { clusters, acknowledgement, cause } of acknowledgedProblems) {
     await acknowledge(clusterByName(store, ring, clusters[0]!), [acknowledgement!]);
     report.note(`acknowledged for ${clusters[0]!}: ${cause}`);
   }
@@ -124,7 +124,7 @@ function formatAdvice(problem: Problem): string {
     .join(' ');
 }
 
-function problemDocument(problem: Problem) {
+function toProblemDocument(problem: Problem) {
   const { id, code, severity, clusters, since, cause, causedBy } = problem;
   return {
     id,
@@ -138,7 +138,7 @@ function problemDocument(problem: Problem) {
   };
 }
 
-function clusterDocument(
+function toClusterDocument(
   {
     cluster,
     state,
@@ -202,9 +202,9 @@ function clusterDocument(
 
 function formatChangeLog({ changeLog, verifiedUpTo }: ClusterState, now: Date): string {
   if (changeLog === undefined) return '-';
-  const verified =
+  const verificationText =
     verifiedUpTo === undefined ? 'unverified' : `verified up to revision ${formatCount(verifiedUpTo)}`;
-  return `revision ${formatCount(changeLog.revision)}, ${formatDuration(Math.max(0, now.getTime() - changeLog.time.getTime()))} ago; ${verified}`;
+  return `revision ${formatCount(changeLog.revision)}, ${formatDuration(Math.max(0, now.getTime() - changeLog.time.getTime()))} ago; ${verificationText}`;
 }
 
 function formatClusters(clusters: readonly ClusterState[], now: Date): string {
@@ -223,18 +223,26 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
       ...(hasChangeLog ? [{ title: 'CHANGE LOG' }] : []),
     ],
     clusters.map((each) => {
-      const { cluster, health, state, ageMs, newest, restorable, lastDrill } = each;
+      const {
+        cluster,
+        health,
+        state,
+        ageMs,
+        newest: newestSnapshot,
+        restorable: restorableSnapshot,
+        lastDrill,
+      } = each;
       return [
         cluster,
         health.status,
-        restorable === undefined
+        restorableSnapshot === undefined
           ? '-'
-          : `${restorable.id}${restorable.proof === 'proven' ? '' : ' (import)'}`,
-        restorable === undefined ? '-' : formatTime(restorable.time),
+          : `${restorableSnapshot.id}${restorableSnapshot.proof === 'proven' ? '' : ' (import)'}`,
+        restorableSnapshot === undefined ? '-' : formatTime(restorableSnapshot.time),
         ageMs === undefined ? '-' : formatDuration(Math.max(0, ageMs)),
         state,
-        newest?.id ?? '-',
-        newest === undefined ? '-' : PROOF_LABELS[newest.proof],
+        newestSnapshot?.id ?? '-',
+        newestSnapshot === undefined ? '-' : PROOF_LABELS[newestSnapshot.proof],
         lastDrill === undefined
           ? '-'
           : `${lastDrill.passed ? 'passed' : 'failed'} ${formatTime(lastDrill.time)}`,

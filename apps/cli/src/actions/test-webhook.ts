@@ -27,8 +27,8 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
     ),
   );
   signal.throwIfAborted();
-  const ok = webhooks.every(({ delivered }) => delivered);
-  report.answer({ ok, webhooks }, () =>
+  const areAllDelivered = webhooks.every(({ delivered }) => delivered);
+  report.answer({ ok: areAllDelivered, webhooks }, () =>
     webhooks
       .map(({ name, error }) =>
         error === null
@@ -37,5 +37,5 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
       )
       .join('\n'),
   );
-  return ok ? 0 : 1;
+  return areAllDelivered ? 0 : 1;
 };

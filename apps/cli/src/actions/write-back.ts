@@ -5,13 +5,13 @@ import { backupCluster } from '@etcd-kloset/backup';
 import {
   listChunksForEntries,
   findEntry,
-  firstKeyWithPrefix,
+  findFirstKeyWithPrefix,
   type KeyChoice,
   type KeyEntry,
   parseKey,
   type KeyPair,
   type KeyView,
-  latin1,
+  decodeLatin1,
   findSelectedKeysInBothViews,
   planWriteBack,
   viewCluster,
@@ -23,7 +23,7 @@ import {
   withShortTtlsForMissingLeases,
 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { storedLeases, revisionRange } from '@etcd-kloset/restore';
+import { readStoredLeases, getRevisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type writeBackOptions } from '../commands/write-back.ts';
@@ -117,7 +117,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const attachesLeases =
         options.makePermanent !== true && (options.withLeases === true || objects.length > 0);
       const leases = attachesLeases
-        ? withShortTtlsForMissingLeases(await storedLeases(snapshot), objects)
+        ? withShortTtlsForMissingLeases(await readStoredLeases(snapshot), objects)
         : undefined;
       const facts = { then: snapshotView, now, summary, plan, leases, objects, endpoints: options.endpoints };
       const preview = formatPreview(facts);
@@ -133,8 +133,15 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         interruptedBackup?.summary ??
         (await backUpBeforeWriting(snapshot, writeBackIdentity, now.revision, connection, invocation));
       const undo = undoCommand(invocation, interruptedBackup === undefined ? plan.writes : undefined, backup);
-      const goOn = resumeCommand(invocation, snapshotView.revision, summary, backup);
-      const work: Work = { then: snapshotView, connection, writes: plan.writes, leases, goOn, undo };
+      const commandToResume = resumeCommand(invocation, snapshotView.revision, summary, backup);
+      const work: Work = {
+        then: snapshotView,
+        connection,
+        writes: plan.writes,
+        leases,
+        goOn: commandToResume,
+        undo,
+      };
       const outcomes = await applyWrites(work, invocation);
       report.answer(buildJsonResult(facts, { outcomes, backup, undo }), () =>
         formatOutcome(facts, { outcomes, backup, undo }),
@@ -188,7 +195,7 @@ interface WriteBackIdentity {
 }
 
 function digestKeySelection(choices: readonly KeyChoice[]): string {
-  const words = choices.map(({ key, isPrefix }) => JSON.stringify([latin1(key), isPrefix])).sort();
+  const words = choices.map(({ key, isPrefix }) => JSON.stringify([decodeLatin1(key), isPrefix])).sort();
   return hash('sha256', words.join()).slice(0, 16);
 }
 
@@ -240,7 +247,7 @@ async function planRemainingWrites(
   signal: AbortSignal,
 ): Promise<WriteBackPlan> {
   const { labels } = interruptedBackup.summary;
-  const { from, to } = revisionRange(interruptedBackup.summary);
+  const { from, to } = getRevisionRange(interruptedBackup.summary);
   const lookedAt = Math.min(to, Number(labels[SEEN_LABEL] ?? to));
   // etcd may have compacted the planned revision while the user was reading the preview.
   const backupView = await viewSnapshot(interruptedBackup, { revision: Math.max(from, lookedAt), signal });
@@ -268,9 +275,9 @@ async function suggestResume(
   );
   if (interruptedBackup === undefined) return;
   const revision = interruptedBackup.labels[REVISION_LABEL];
-  const at = revision === String(writeBackIdentity.revision) ? '' : `--revision ${revision} and `;
+  const revisionOption = revision === String(writeBackIdentity.revision) ? '' : `--revision ${revision} and `;
   report.note(
-    `a write-back of these keys was started before, after backup ${interruptedBackup.id}. If that was interrupted, add ${at}--resume ${interruptedBackup.id} to keep what other clients have written since`,
+    `a write-back of these keys was started before, after backup ${interruptedBackup.id}. If that was interrupted, add ${revisionOption}--resume ${interruptedBackup.id} to keep what other clients have written since`,
   );
 }
 
@@ -291,11 +298,11 @@ async function resolveKeyArguments(
     const folder = isFolder ? key : Buffer.concat([key, Buffer.from('/')]);
     if (!isFolder && (await existsInAnyView(views, (view) => findEntry(view, key)))) {
       choices.push({ key, isPrefix: false });
-      if (await existsInAnyView(views, (view) => firstKeyWithPrefix(view, folder)))
+      if (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folder)))
         note(`${word} selects only that key: use ${word}/ for the keys under it`);
     } else if (
       (isFolder || word !== '') &&
-      (await existsInAnyView(views, (view) => firstKeyWithPrefix(view, folder)))
+      (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folder)))
     ) {
       choices.push({ key: folder, isPrefix: true });
     } else throw noSuchKeyError(word, views);

@@ -1,4 +1,4 @@
-import { flagName, variableName } from '../options/option.ts';
+import { toFlagName, toVariableName } from '../options/option.ts';
 import { buildProgram } from '../program.ts';
 import { allCommands, helpSections, shownCommands } from './all-commands.ts';
 
@@ -30,7 +30,7 @@ describe('the commands', () => {
     for (const name of ['endpoints', 'cacert', 'cert', 'key', 'user', 'password']) {
       const option = backup.options[name]!;
       const ofV2 = name === 'endpoints' ? ['ETCDCTL_ENDPOINT', 'ETCDCTL_PEERS'] : [];
-      expect([flagName(name), ...option.alsoEnv]).toEqual([
+      expect([toFlagName(name), ...option.alsoEnv]).toEqual([
         `--${name}`,
         `ETCDCTL_${name.toUpperCase()}`,
         ...ofV2,
@@ -40,7 +40,7 @@ describe('the commands', () => {
 
   it.each(allCommands)('$name has examples that use only its own options', ({ name, options, examples }) => {
     expect(examples.length).toBeGreaterThan(0);
-    const flags = new Set(Object.keys(options).map(flagName));
+    const flags = new Set(Object.keys(options).map(toFlagName));
     for (const { line } of examples) {
       if (shownCommands.some((command) => command.name === name)) expect(line.startsWith(name)).toBe(true);
       for (const [flag] of line.matchAll(/--[a-z-]+/g)) expect(flags).toContain(flag);
@@ -64,7 +64,7 @@ describe('the commands', () => {
     const kinds = new Map<string, string>();
     for (const { options } of allCommands) {
       for (const [name, option] of Object.entries(options)) {
-        for (const variable of [name, ...option.aliases].map(variableName)) {
+        for (const variable of [name, ...option.aliases].map(toVariableName)) {
           expect(kinds.get(variable) ?? option.kind).toBe(option.kind);
           kinds.set(variable, option.kind);
         }

@@ -67,7 +67,7 @@ export const allCommands: readonly CommandDefinition[] = [
 ];
 
 /** Returns the exit code with which the given command line reports a failure. */
-export function failureExitCode([name]: readonly string[]): number {
+export function getFailureExitCode([name]: readonly string[]): number {
   return allCommands.find((each) => each.name === name)?.failure ?? 1;
 }
 

@@ -67,9 +67,10 @@ export const backupOptions = {
 } as const;
 
 function parseFullSnapshotInterval(text: string): number {
-  const ms = parsePositiveDuration(text);
-  if (ms < 3_600_000 || ms > 604_800_000) throw new Error('is not a duration between 1h and 7d');
-  return ms;
+  const intervalMs = parsePositiveDuration(text);
+  if (intervalMs < 3_600_000 || intervalMs > 604_800_000)
+    throw new Error('is not a duration between 1h and 7d');
+  return intervalMs;
 }
 
 export const backup = defineCommand({

@@ -1,5 +1,5 @@
 import { compareWithReleased } from '@etcd-kloset/testing';
-import { flagName, variableNames } from '../options/option.ts';
+import { toFlagName, listVariableNames } from '../options/option.ts';
 import { allCommands } from './all-commands.ts';
 import { type Argument } from './command.ts';
 
@@ -23,10 +23,10 @@ it('the command line has every command, argument, flag and variable that was rel
       const value = kind === 'flag' ? '' : kind === 'list' ? ' VALUE …' : ' VALUE';
       return [
         ...[key, ...aliases].map(
-          (each) => `${name} ${flagName(each)}${value}${required ? ' (required)' : ''}`,
+          (each) => `${name} ${toFlagName(each)}${value}${required ? ' (required)' : ''}`,
         ),
         ...(letter === undefined ? [] : [`${name} -${letter}${value}`]),
-        ...variableNames(key, option).map((variable) => `${name} ${variable}=`),
+        ...listVariableNames(key, option).map((variable) => `${name} ${variable}=`),
       ];
     }),
   ]);

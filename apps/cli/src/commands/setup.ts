@@ -64,9 +64,9 @@ export const setupOptions = {
 
 /** The hosts' thresholds for an alarm and for a takeover assume a segment every minute. */
 function parseHostInterval(text: string): number {
-  const ms = parseInterval(text);
-  if (ms > 60_000) throw new Error('is more than 1m');
-  return ms;
+  const intervalMs = parseInterval(text);
+  if (intervalMs > 60_000) throw new Error('is more than 1m');
+  return intervalMs;
 }
 
 export const setup = defineCommand({

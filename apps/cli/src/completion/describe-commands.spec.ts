@@ -1,5 +1,5 @@
 import { shownCommands } from '../commands/all-commands.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { describeCommands } from './describe-commands.ts';
 
 const commands = describeCommands(shownCommands);
@@ -10,7 +10,7 @@ describe('describeCommands', () => {
     for (const { name, options } of shownCommands) {
       const shown = Object.entries(options).filter(([, { hidden }]) => !hidden);
       const flags = at(...name.split(' ')).flags.map(({ long }) => long);
-      expect(flags).toEqual([...shown.map(([key]) => flagName(key)), '--help']);
+      expect(flags).toEqual([...shown.map(([key]) => toFlagName(key)), '--help']);
     }
   });
 

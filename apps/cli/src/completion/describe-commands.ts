@@ -1,6 +1,6 @@
 import { commandGroups } from '../commands/all-commands.ts';
 import { type CommandDefinition } from '../commands/command.ts';
-import { flagName, type Completion, type Option } from '../options/option.ts';
+import { toFlagName, type Completion, type Option } from '../options/option.ts';
 
 export interface CompletedFlag {
   readonly long: string;
@@ -33,10 +33,10 @@ const VERSION: CompletedFlag = {
 export function describeCommands(definitions: readonly CommandDefinition[]): CompletedCommand[] {
   const groups = Object.keys(commandGroups);
   // A group is listed at the position of its first command.
-  const withGroups = new Map(
+  const topLevelCommands = new Map(
     definitions.map(({ name, about }) => {
-      const [first] = name.split(' ');
-      return [first!, { name: first!, about: commandGroups[first!] ?? about }];
+      const [firstWord] = name.split(' ');
+      return [firstWord!, { name: firstWord!, about: commandGroups[firstWord!] ?? about }];
     }),
   );
   return [
@@ -44,7 +44,7 @@ export function describeCommands(definitions: readonly CommandDefinition[]): Com
       path: [],
       about: '',
       flags: [HELP, VERSION],
-      subcommands: [...withGroups.values()],
+      subcommands: [...topLevelCommands.values()],
       completes: 'nothing',
     },
     ...groups.map((group): CompletedCommand => ({
@@ -73,7 +73,7 @@ export function describeCommands(definitions: readonly CommandDefinition[]): Com
 
 function describeFlag(name: string, { letter, about, kind, completes }: Option<unknown>): CompletedFlag {
   return {
-    long: flagName(name),
+    long: toFlagName(name),
     short: letter === undefined ? undefined : `-${letter}`,
     about,
     completes: kind === 'flag' ? undefined : completes,

@@ -5,7 +5,7 @@ import {
   KlosetStoreError,
   findLatestSnapshot,
   type Store,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { UsageError } from '../usage-error.ts';
 
@@ -45,12 +45,15 @@ export function chooseSnapshots(
     return chooseByReference(allClusters, references, where);
   }
   const isWanted = (id: string): boolean =>
-    (since === undefined || idTimestamp(id) >= toIdTimestamp(since)) &&
-    (until === undefined || idTimestamp(id) <= toIdTimestamp(until));
+    (since === undefined || getIdTimestamp(id) >= toIdTimestamp(since)) &&
+    (until === undefined || getIdTimestamp(id) <= toIdTimestamp(until));
   return allClusters
     .map(({ cluster, snapshots }) => {
-      const inTime = snapshots.filter(isWanted);
-      return { cluster, snapshots: latest === undefined ? inTime : inTime.slice(-latest) };
+      const snapshotsInPeriod = snapshots.filter(isWanted);
+      return {
+        cluster,
+        snapshots: latest === undefined ? snapshotsInPeriod : snapshotsInPeriod.slice(-latest),
+      };
     })
     .filter(({ snapshots }) => snapshots.length > 0);
 }
@@ -66,8 +69,8 @@ function chooseByReference(
       reference === 'latest'
         ? findLatest(allClusters, where)
         : findByIdPrefix(allClusters, reference.toLowerCase(), where);
-    const ofCluster = idsByCluster.get(cluster) ?? new Set();
-    idsByCluster.set(cluster, ofCluster.add(snapshot));
+    const clusterSnapshotIds = idsByCluster.get(cluster) ?? new Set();
+    idsByCluster.set(cluster, clusterSnapshotIds.add(snapshot));
   }
   return [...idsByCluster].map(([cluster, snapshots]) => ({ cluster, snapshots: [...snapshots].sort() }));
 }
@@ -127,7 +130,7 @@ function findByIdPrefix(
 }
 
 /** Returns the timestamp at the start of an id. These timestamps sort chronologically. */
-function idTimestamp(id: string): string {
+function getIdTimestamp(id: string): string {
   return id.slice(0, id.indexOf('-'));
 }
 
@@ -152,16 +155,16 @@ export async function sortLatestLast(
   const isReadable =
     ring !== undefined && (ring.clusterOnly === undefined || ring.clusterOnly.id === cluster);
   if (!isReadable) {
-    const top = ids.at(-1);
-    if (top !== undefined && timeOfId(top).getTime() > Date.now() + MAX_CLOCK_SKEW_MS) {
+    const lastId = ids.at(-1);
+    if (lastId !== undefined && parseIdTime(lastId).getTime() > Date.now() + MAX_CLOCK_SKEW_MS) {
       warn(
-        `snapshot ${top} is dated in the future because a clock was wrong; without a key, the latest snapshot cannot be determined`,
+        `snapshot ${lastId} is dated in the future because a clock was wrong; without a key, the latest snapshot cannot be determined`,
       );
     }
     return ids;
   }
-  const latest = await findLatestSnapshot(clusterById(store, ring, cluster), ids, arrivals);
-  if (latest?.doubt !== undefined) warn(latest.doubt);
-  const isDatedAfterLatest = (id: string): boolean => latest !== undefined && id > latest.id;
+  const latestSnapshot = await findLatestSnapshot(clusterById(store, ring, cluster), ids, arrivals);
+  if (latestSnapshot?.doubt !== undefined) warn(latestSnapshot.doubt);
+  const isDatedAfterLatest = (id: string): boolean => latestSnapshot !== undefined && id > latestSnapshot.id;
   return [...ids.filter(isDatedAfterLatest), ...ids.filter((id) => !isDatedAfterLatest(id))];
 }

@@ -29,7 +29,7 @@ export interface CopyOutcome {
 
 export const NO_KEY_FILES: CopyOutcome['keyFiles'] = { carried: [], onlyThere: [] };
 
-export function outcomeDocument(
+export function toOutcomeDocument(
   {
     keys,
     snapshots,

@@ -8,7 +8,7 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { rethrowUnlessSnapshotError, reencryptChangeLog, reencryptSnapshot } from '@etcd-kloset/replication';
-import { chunksOfSnapshot } from '@etcd-kloset/restore';
+import { listSnapshotChunks } from '@etcd-kloset/restore';
 import { type ExitCode } from '../commands/command.ts';
 import { type CopyOutcome, NO_KEY_FILES, type SnapshotOutcome } from './copy-outcome.ts';
 import { type ClusterChunks, type CopyWork } from './copy-same-keys.ts';
@@ -31,31 +31,31 @@ export async function copyWithReencryption(
   rings: CopyKeys,
   spoolFolder: string | undefined,
 ): Promise<CopyOutcome | ExitCode> {
-  const { from, to, chosen, dryRun, report, signal } = work;
+  const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;
   const outcomes: SnapshotOutcome[] = [];
-  const isThere = createPresenceCheck(to, rings.to);
+  const isInTarget = createPresenceCheck(to, rings.to);
   if (!dryRun && from.storage.cold !== undefined) {
-    const notYet = await work.makeReadable(await chunksToRead(work, rings, isThere));
-    if (notYet !== undefined) return notYet;
+    const retrievalOutcome = await work.makeReadable(await listChunksToRead(work, rings, isInTarget));
+    if (retrievalOutcome !== undefined) return retrievalOutcome;
   }
   const clustersWithChangeLog = await listClustersWithChangeLog(from);
   let changeLogCount = 0;
   let changeLogIncomplete = false;
-  for (const { cluster, snapshots } of chosen) {
+  for (const { cluster, snapshots } of chosenSnapshots) {
     const source = clusterById(from, rings.from, cluster);
     const { markers } = await listClusterObjects(source, signal);
-    for (const [at, id] of snapshots.entries()) {
+    for (const [index, id] of snapshots.entries()) {
       signal.throwIfAborted();
       const sharedFields = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
       try {
         const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
         const fieldsWithName = { ...sharedFields, clusterName: summary.cluster };
-        if (await isThere(summary.cluster, id)) {
+        if (await isInTarget(summary.cluster, id)) {
           outcomes.push({ ...fieldsWithName, state: 'present' });
         } else if (dryRun) {
           outcomes.push({ ...fieldsWithName, state: 'missing' });
         } else {
-          report.note(`copying snapshot ${id} of ${summary.cluster} (${at + 1} of ${snapshots.length})`);
+          report.note(`copying snapshot ${id} of ${summary.cluster} (${index + 1} of ${snapshots.length})`);
           await reencryptSnapshot({
             snapshot: { cluster: source, summary, map },
             to,
@@ -72,15 +72,15 @@ export async function copyWithReencryption(
         outcomes.push({ ...sharedFields, state: 'failed', error });
       }
     }
-    const succeeded = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
-    const name = succeeded.at(-1)?.clusterName;
+    const successfulOutcomes = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
+    const name = successfulOutcomes.at(-1)?.clusterName;
     if (name === undefined || clustersWithChangeLog?.has(cluster) !== true) continue;
     const target = clusterByName(to, rings.to, name);
     const { snapshots: targetIds } = await listClusterObjects(target, signal);
-    const ids = [...targetIds, ...succeeded.map(({ snapshot }) => snapshot)];
-    const copied = await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn });
-    changeLogCount += copied.objects;
-    changeLogIncomplete ||= copied.isIncomplete === true;
+    const ids = [...targetIds, ...successfulOutcomes.map(({ snapshot }) => snapshot)];
+    const copyResult = await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn });
+    changeLogCount += copyResult.objects;
+    changeLogIncomplete ||= copyResult.isIncomplete === true;
   }
   return {
     keys: 'different',
@@ -97,7 +97,7 @@ export async function copyWithReencryption(
  * Returns the chunks of the snapshots that the destination lacks. Unreadable snapshots are reported later,
  * when they are copied.
  */
-async function chunksToRead(
+async function listChunksToRead(
   { from, chosen }: CopyWork,
   rings: CopyKeys,
   isThere: (clusterName: string, snapshot: string) => Promise<boolean>,
@@ -111,7 +111,7 @@ async function chunksToRead(
       try {
         const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
         if (await isThere(summary.cluster, id)) continue;
-        const neededChunks = chunksOfSnapshot({ summary, map }, { database: true, attachments: true });
+        const neededChunks = listSnapshotChunks({ summary, map }, { database: true, attachments: true });
         for (const [digest, size] of neededChunks) chunks.set(digest, size);
       } catch (error) {
         rethrowUnlessSnapshotError(error);

@@ -42,29 +42,29 @@ export interface CopyWork {
  * @returns only an exit code if chunks must first be retrieved from cold storage
  */
 export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | ExitCode> {
-  const { from, to, chosen, dryRun, report, signal } = work;
+  const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;
   const plans: CopyPlan[] = [];
-  for (const { cluster, snapshots } of chosen) {
+  for (const { cluster, snapshots } of chosenSnapshots) {
     plans.push(await planCopy(from, to, cluster, snapshots, signal));
   }
   if (!dryRun) {
-    const notYet = await work.makeReadable(plans);
-    if (notYet !== undefined) return notYet;
+    const retrievalOutcome = await work.makeReadable(plans);
+    if (retrievalOutcome !== undefined) return retrievalOutcome;
   }
   const keyFiles = dryRun ? NO_KEY_FILES : await copyAndReportKeyFiles(work);
-  const expected = plans.reduce((sum, { bytes }) => sum + bytes, 0);
+  const expectedBytes = plans.reduce((sum, { bytes }) => sum + bytes, 0);
   const outcomes: SnapshotOutcome[] = [];
   let objects = 0;
   let bytes = 0;
   const onCopied = (size: number): void => {
     objects++;
     bytes += size;
-    report.progress({ stage: 'copy', objects, bytes, expected: Math.max(expected, bytes) });
+    report.progress({ stage: 'copy', objects, bytes, expected: Math.max(expectedBytes, bytes) });
   };
   const changeLogTotals = { objects: 0, bytes: 0, ignored: 0, isIncomplete: false };
-  const copyChangeLogFor = async (plan: CopyPlan): Promise<void> => {
-    const { cluster, listing, missing } = plan;
-    const selection = { cluster, snapshots: [...listing.snapshots, ...missing] };
+  const copyPlannedChangeLog = async (plan: CopyPlan): Promise<void> => {
+    const { cluster, listing, missing: missingSnapshots } = plan;
+    const selection = { cluster, snapshots: [...listing.snapshots, ...missingSnapshots] };
     const copiedChangeLog = await copyChangeLog(from, to, selection, {
       dryRun,
       signal,
@@ -82,21 +82,21 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     record.all('present', plan.present);
     if (dryRun) {
       record.all('missing', plan.missing);
-      await copyChangeLogFor(plan);
+      await copyPlannedChangeLog(plan);
       continue;
     }
-    const { copied, failed } = await copyPlannedSnapshots(from, to, plan, {
+    const { copied: copiedSnapshots, failed: failedCopies } = await copyPlannedSnapshots(from, to, plan, {
       signal,
       warn: report.warn,
       onCopied,
     });
-    record.all('copied', copied);
-    record.failed(failed);
-    await copyChangeLogFor(plan);
+    record.all('copied', copiedSnapshots);
+    record.failed(failedCopies);
+    await copyPlannedChangeLog(plan);
   }
   const plannedTotals = {
     objects: plans.reduce((sum, plan) => sum + plan.objects, changeLogTotals.objects),
-    bytes: expected + changeLogTotals.bytes,
+    bytes: expectedBytes + changeLogTotals.bytes,
   };
   return {
     keys: 'same',
@@ -129,10 +129,10 @@ async function copyAndReportKeyFiles({
   report,
   signal,
 }: CopyWork): Promise<CopyOutcome['keyFiles']> {
-  const { carried, onlyThere, damaged } = await copyKeyFiles(from, to, signal);
+  const { carried, onlyThere, damaged: damagedKeyFiles } = await copyKeyFiles(from, to, signal);
   for (const name of carried)
     report.note(`copied the key file ${name}: its owner can now decrypt both stores`);
-  for (const sentence of damaged) report.warn(`a key file was not copied: ${sentence}`);
+  for (const sentence of damagedKeyFiles) report.warn(`a key file was not copied: ${sentence}`);
   for (const name of onlyThere) {
     const command = shellCommand(['etcd-kloset', 'keys', 'remove', name, '--store', toAddress]);
     report.warn(

@@ -9,7 +9,7 @@ import {
   newTimestampedId,
   openOwnerKeys,
   openStore,
-  ownerRing,
+  createOwnerRing,
   putSegment,
   readIdentityFile,
   readSnapshot,
@@ -212,7 +212,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const store = await openStore(storage);
     const { identities } = await readIdentityFile(at('me.key'));
     const bundle = await openOwnerKeys(store, { identities, passphrases: [] });
-    const mine = clusterByName(store, ownerRing(bundle), from);
+    const mine = clusterByName(store, createOwnerRing(bundle), from);
     const { summary, map, record } = await readSnapshot(mine, snapshot);
     const reach = { to: 'cluster', id: mine.id, name: as } as const;
     const ring = createCredentialRing({ ...issueWriterCredential(bundle, from), reach });
@@ -230,7 +230,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const storage = await openStorage(changeLogStore);
     const store = await openStore(storage);
     const { identities } = await readIdentityFile(at('me.key'));
-    const ring = ownerRing(await openOwnerKeys(store, { identities, passphrases: [] }));
+    const ring = createOwnerRing(await openOwnerKeys(store, { identities, passphrases: [] }));
     const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
     const segment = { etcdCluster: 'cdf818194e3a8c32', after: 5, to: 5, times: [] };
     await putSegment(clusterByName(store, ring, 'prod'), segment, noRows, new Date());

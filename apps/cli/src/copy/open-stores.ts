@@ -15,7 +15,7 @@ import { isStorageError, type Storage, StorageError } from '@etcd-kloset/storage
 import { type Invocation } from '../commands/command.ts';
 import { type copyOptions } from '../commands/copy.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { remoteCacheFolder } from '../store/cache-folder.ts';
+import { resolveRemoteCacheFolder } from '../store/cache-folder.ts';
 import { buildStoreOpeningOptions, requireStoreId } from '../store/store-identity.ts';
 import { chooseKey, type GivenKeys, type KeyContext, openGivenKey } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
@@ -33,28 +33,28 @@ export async function withSourceAndDestination<T>(
 ): Promise<T> {
   const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout };
   return withStorage(options.from, storageOptions, async (source) => {
-    const folder = remoteCacheFolder(source.url, options, environment);
-    const from = await openStore(source, {
+    const folder = resolveRemoteCacheFolder(source.url, options, environment);
+    const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { storeId: options.storeId, environment, report }),
       cache: folder === undefined ? undefined : { folder, warn: report.warn },
       onRecovered: warnOncePerRecoveredObject(report),
     });
-    const second = { isOpen: false };
+    const destinationState = { isOpen: false };
     try {
       return await withStorage(options.to, storageOptions, async (target) => {
         if (await isSameLocation(source, target)) {
           throw new UsageError('--from and --to are the same store.', 'Give two different stores.');
         }
-        const to = await openStore(
+        const targetStore = await openStore(
           target,
           buildStoreOpeningOptions(target, { storeId: options.toStoreId, environment, report }),
         );
-        second.isOpen = true;
-        requireStoreId(to, options.toStoreId);
-        return work(from, to);
+        destinationState.isOpen = true;
+        requireStoreId(targetStore, options.toStoreId);
+        return work(sourceStore, targetStore);
       });
     } catch (error) {
-      throw second.isOpen ? error : withInitAdvice(error, options);
+      throw destinationState.isOpen ? error : withInitAdvice(error, options);
     }
   });
 }
@@ -96,7 +96,7 @@ export async function openCopyKeys(
   { options, sourceOf, environment, report, signal }: Invocation<typeof copyOptions>,
 ): Promise<CopyKeys> {
   const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
-  const toUse: KeyContext = {
+  const targetKeyContext: KeyContext = {
     ...keyContext,
     given: {
       writerKeyFile: options.toWriterKeyFile,
@@ -109,23 +109,23 @@ export async function openCopyKeys(
     sourceOf: (option: keyof GivenKeys) =>
       option === 'keeperKeyFile' ? 'default' : sourceOf(TO_OPTION[option]),
   };
-  const lacks = [
+  const missingKeys = [
     ...(chooseKey(keyContext.given, keyContext.sourceOf, 'decrypt') === 'owner'
       ? []
       : [`the owner key of ${from.storage.url} (--key-file or --passphrase-file)`]),
-    ...(chooseKey(toUse.given, toUse.sourceOf, 'backup') === undefined
+    ...(chooseKey(targetKeyContext.given, targetKeyContext.sourceOf, 'backup') === undefined
       ? [`a key of ${to.storage.url} (--to-key-file or --to-passphrase-file)`]
       : []),
   ];
-  if (lacks.length > 0) {
+  if (missingKeys.length > 0) {
     throw new UsageError(
-      `The stores have different keys, so the snapshots must be re-encrypted. That needs ${lacks.join(' and ')}.`,
+      `The stores have different keys, so the snapshots must be re-encrypted. That needs ${missingKeys.join(' and ')}.`,
       'Give the missing key, or create a destination with the same keys (etcd-kloset init NEW --copy-keys-from STORE), which needs no re-encryption.',
     );
   }
   return {
     from: await openGivenKey(from, 'decrypt', keyContext),
-    to: await openGivenKey(to, 'backup', toUse),
+    to: await openGivenKey(to, 'backup', targetKeyContext),
   };
 }
 
@@ -136,15 +136,17 @@ export async function openCopyKeys(
 async function isSameLocation(first: Storage, second: Storage): Promise<boolean> {
   if (first.url === second.url) return true;
   if ([first, second].every(({ url }) => url.startsWith('file:'))) return isSameFolder(first.url, second.url);
-  const place = parseBucketLocation(first.url);
-  if (place !== parseBucketLocation(second.url) || !(await haveSameModificationTimes(first, second)))
+  const bucketLocation = parseBucketLocation(first.url);
+  if (bucketLocation !== parseBucketLocation(second.url) || !(await haveSameModificationTimes(first, second)))
     return false;
-  return place !== undefined || probeForSharedStorage(first, second);
+  return bucketLocation !== undefined || probeForSharedStorage(first, second);
 }
 
 async function isSameFolder(first: string, second: string): Promise<boolean> {
-  const [a, b] = await Promise.all([first, second].map((url) => stat(fileURLToPath(url), { bigint: true })));
-  return a!.dev === b!.dev && a!.ino === b!.ino;
+  const [firstStats, secondStats] = await Promise.all(
+    [first, second].map((url) => stat(fileURLToPath(url), { bigint: true })),
+  );
+  return firstStats!.dev === secondStats!.dev && firstStats!.ino === secondStats!.ino;
 }
 
 /**
@@ -172,14 +174,14 @@ async function haveSameModificationTimes(first: Storage, second: Storage): Promi
   }
   for (const name of names) {
     const [firstTime, secondTime] = await Promise.all(
-      [first, second].map((storage) => modifiedAtSecond(storage, name)),
+      [first, second].map((storage) => readModificationSecond(storage, name)),
     );
     if (firstTime === undefined || firstTime !== secondTime) return false;
   }
   return true;
 }
 
-async function modifiedAtSecond(storage: Storage, name: string): Promise<number | undefined> {
+async function readModificationSecond(storage: Storage, name: string): Promise<number | undefined> {
   const stats = await storage.stat(name);
   return stats && Math.floor(stats.modified.getTime() / 1000);
 }

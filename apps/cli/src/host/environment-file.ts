@@ -26,14 +26,14 @@ export function updateEnvironmentFile(
   text: string,
   changes: Readonly<Record<string, string | undefined>>,
 ): string {
-  const current = parseEnvironmentFile(text);
+  const currentVariables = parseEnvironmentFile(text);
   const formatLine = (name: string): string =>
     changes[name] === undefined ? '' : `${name}=${quoteValue(changes[name])}\n`;
-  const edited = normalizeText(text).replace(ASSIGNMENT, (line, name: string) =>
-    name in changes && changes[name] !== current[name] ? formatLine(name) : line,
+  const editedText = normalizeText(text).replace(ASSIGNMENT, (line, name: string) =>
+    name in changes && changes[name] !== currentVariables[name] ? formatLine(name) : line,
   );
-  const added = Object.keys(changes).filter((name) => !(name in current));
-  return edited.replace(/[^\n]$/, '$&\n') + added.map(formatLine).join('');
+  const addedNames = Object.keys(changes).filter((name) => !(name in currentVariables));
+  return editedText.replace(/[^\n]$/, '$&\n') + addedNames.map(formatLine).join('');
 }
 
 /** A shell reads the result in the same way, so the file can also be sourced. */

@@ -30,14 +30,14 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
   const policy = toStatusPolicy(options, new Date());
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const state = await openSharedState(invocation, cluster);
-    const previous = (await state.load())?.list;
+    const previousList = (await state.load())?.list;
     const { list } = await readStoreStatus(cluster.store, cluster.ring, {
       ...policy,
       cluster: name,
-      previous,
+      previous: previousList,
     });
     for (const { cause } of list.problems) report.warn(cause);
-    return notify(invocation, state, list, settings.channels);
+    return sendNotifications(invocation, state, list, settings.channels);
   };
   let isUpToDate: boolean;
   try {
@@ -50,9 +50,12 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
       advice: error.advice,
     };
     const state = openLocalState(invocation, 'failure');
-    const previous = (await state.load())?.list;
-    const list = listProblemsOfUnavailableStore(redactUrl(options.store), failure, { ...policy, previous });
-    await notify(invocation, state, list, settings.channels);
+    const previousList = (await state.load())?.list;
+    const list = listProblemsOfUnavailableStore(redactUrl(options.store), failure, {
+      ...policy,
+      previous: previousList,
+    });
+    await sendNotifications(invocation, state, list, settings.channels);
     throw error;
   }
   return (await reportUnitOutcome(invocation, settings, undefined)) && isUpToDate ? 0 : 1;
@@ -70,13 +73,16 @@ export async function reportUnitOutcome(
   failure: Evidence | undefined,
 ): Promise<boolean> {
   const state = openLocalState(invocation, 'failure');
-  const previous = failure && (await state.load())?.list;
-  const list = listProblems(failure ?? { clusters: [], stores: [] }, { now: new Date(), previous });
+  const previousList = failure && (await state.load())?.list;
+  const list = listProblems(failure ?? { clusters: [], stores: [] }, {
+    now: new Date(),
+    previous: previousList,
+  });
   const otherChannels = channels.filter(({ format }) => format !== 'heartbeat');
-  return notify(invocation, state, list, otherChannels);
+  return sendNotifications(invocation, state, list, otherChannels);
 }
 
-function notify(
+function sendNotifications(
   { options, report, signal }: UnitInvocation,
   state: NotifierStateStore,
   list: ProblemList,
@@ -98,16 +104,16 @@ function notify(
 
 /** The local copy keeps a host from repeating itself while the store rejects writes. The higher revision applies. */
 async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Promise<NotifierStateStore> {
-  const local = openLocalState(invocation, `cluster-${cluster.id}`);
+  const localState = openLocalState(invocation, `cluster-${cluster.id}`);
   const storedState = toState(await readMonitoringRecord(cluster, 'notified'));
   let storedRevision = storedState?.revision ?? 0;
   return {
     async load() {
-      const copy = await local.load();
+      const copy = await localState.load();
       return copy !== undefined && copy.revision >= storedRevision ? copy : storedState;
     },
     async save(state) {
-      await local.save(state);
+      await localState.save(state);
       if (state.revision <= storedRevision) return;
       try {
         await writeMonitoringRecord(cluster, 'notified', state);

@@ -141,15 +141,18 @@ export function inGroup<const O extends object>(group: OptionGroup, options: O):
 }
 
 /** Returns the environment variables that set an option, in order of precedence. */
-export function variableNames(key: string, { aliases, alsoEnv, commandLineOnly }: Option<unknown>): string[] {
-  return commandLineOnly ? [] : [...[key, ...aliases].map(variableName), ...alsoEnv];
+export function listVariableNames(
+  key: string,
+  { aliases, alsoEnv, commandLineOnly }: Option<unknown>,
+): string[] {
+  return commandLineOnly ? [] : [...[key, ...aliases].map(toVariableName), ...alsoEnv];
 }
 
-export function flagName(name: string): string {
+export function toFlagName(name: string): string {
   return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-export function variableName(name: string): string {
+export function toVariableName(name: string): string {
   return `ETCD_KLOSET_${name.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 

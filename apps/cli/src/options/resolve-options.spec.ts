@@ -1,4 +1,13 @@
-import { confirmation, flag, flagName, list, required, value, variableName, withDefault } from './option.ts';
+import {
+  confirmation,
+  flag,
+  toFlagName,
+  list,
+  required,
+  value,
+  toVariableName,
+  withDefault,
+} from './option.ts';
 import { resolveOptions, normalizeBooleanFlags } from './resolve-options.ts';
 import { parseWholeNumber } from './value-parsers.ts';
 
@@ -27,11 +36,11 @@ function settled(
 
 describe('the names of options', () => {
   it("are derived from the option's key", () => {
-    expect([flagName('initialAdvertisePeerUrls'), variableName('initialAdvertisePeerUrls')]).toEqual([
+    expect([toFlagName('initialAdvertisePeerUrls'), toVariableName('initialAdvertisePeerUrls')]).toEqual([
       '--initial-advertise-peer-urls',
       'ETCD_KLOSET_INITIAL_ADVERTISE_PEER_URLS',
     ]);
-    expect([flagName('store'), variableName('store')]).toEqual(['--store', 'ETCD_KLOSET_STORE']);
+    expect([toFlagName('store'), toVariableName('store')]).toEqual(['--store', 'ETCD_KLOSET_STORE']);
   });
 });
 

@@ -2,12 +2,12 @@ import { withoutLineEnding } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
 import { UsageError } from '../usage-error.ts';
 import {
-  flagName,
+  toFlagName,
   type Option,
   type Options,
   type OptionValues,
-  variableName,
-  variableNames,
+  toVariableName,
+  listVariableNames,
 } from './option.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -34,8 +34,8 @@ export function resolveOptions<O extends Options>(
   const values: Record<string, unknown> = {};
   const sources = new Map<string, Source>();
   for (const [name, option] of Object.entries(options)) {
-    const commandLineValue = fromCommandLine(name, option, parsedCommand.getOptionValue(name));
-    const resolvedValue = commandLineValue ?? fromEnvironment(name, option, environment);
+    const commandLineValue = readFromCommandLine(name, option, parsedCommand.getOptionValue(name));
+    const resolvedValue = commandLineValue ?? readFromEnvironment(name, option, environment);
     if (resolvedValue === undefined && option.required) throw missingOptionError(name, option);
     values[name] = resolvedValue === undefined ? option.fallback : resolvedValue.value;
     sources.set(name, resolvedValue?.source ?? 'default');
@@ -45,11 +45,11 @@ export function resolveOptions<O extends Options>(
 
 type SourcedValue = { readonly value: unknown; readonly source: Source } | undefined;
 
-function fromCommandLine(name: string, option: Option<unknown>, raw: unknown): SourcedValue {
+function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown): SourcedValue {
   if (raw === undefined) return undefined;
   const source = 'command line';
   if (option.kind === 'flag') return { value: raw as boolean, source };
-  const parseValue = (text: string): unknown => parseOptionValue(option, text, flagName(name));
+  const parseValue = (text: string): unknown => parseOptionValue(option, text, toFlagName(name));
   if (option.kind === 'value') return { value: parseValue(raw as string), source };
   const texts = raw as readonly string[];
   return {
@@ -58,8 +58,8 @@ function fromCommandLine(name: string, option: Option<unknown>, raw: unknown): S
   };
 }
 
-function fromEnvironment(name: string, option: Option<unknown>, environment: Environment): SourcedValue {
-  for (const variable of variableNames(name, option)) {
+function readFromEnvironment(name: string, option: Option<unknown>, environment: Environment): SourcedValue {
+  for (const variable of listVariableNames(name, option)) {
     const text = withoutLineEnding(environment[variable] ?? '');
     if (text === '') continue;
     const parseValue = (each: string): unknown => parseOptionValue(option, each, variable);
@@ -88,18 +88,18 @@ function splitListValue(text: string, { commas }: Option<unknown>): string[] {
 
 function missingOptionError(name: string, option: Option<unknown>): UsageError {
   return new UsageError(
-    `${flagName(name)} is missing: ${option.about}`,
-    `Give ${flagName(name)} ${option.placeholder ?? ''}, or set ${variableName(name)}.`,
+    `${toFlagName(name)} is missing: ${option.about}`,
+    `Give ${toFlagName(name)} ${option.placeholder ?? ''}, or set ${toVariableName(name)}.`,
   );
 }
 
 /** Returns the flags of all commands that take no value. */
-export function booleanFlags(commands: readonly { readonly options: Options }[]): ReadonlySet<string> {
+export function listBooleanFlags(commands: readonly { readonly options: Options }[]): ReadonlySet<string> {
   const flags = new Set(['--version']);
   for (const { options } of commands) {
     for (const [key, { kind, aliases }] of Object.entries(options)) {
       if (kind !== 'flag') continue;
-      for (const flag of [key, ...aliases].map(flagName)) flags.add(flag).add(`--no-${flag.slice(2)}`);
+      for (const flag of [key, ...aliases].map(toFlagName)) flags.add(flag).add(`--no-${flag.slice(2)}`);
     }
   }
   return flags;

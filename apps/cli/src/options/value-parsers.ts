@@ -8,16 +8,16 @@ import { parseDuration, parseFutureTime, parsePastTime } from '@etcd-kloset/timi
 export { parseDuration as duration, parseFutureTime as futureTime, parsePastTime as pastTime };
 
 export function parsePositiveDuration(text: string): number {
-  const ms = parseDuration(text);
-  if (ms < 1) throw new Error('is not a duration greater than zero');
-  return ms;
+  const durationMs = parseDuration(text);
+  if (durationMs < 1) throw new Error('is not a duration greater than zero');
+  return durationMs;
 }
 
 /** Parses a positive duration that fits a timer. */
 export function parseTimeout(text: string): number {
-  const ms = parseDuration(text);
-  if (ms < 1 || ms > 2_147_483_647) throw new Error('is not a duration between 1ms and 24d');
-  return ms;
+  const timeoutMs = parseDuration(text);
+  if (timeoutMs < 1 || timeoutMs > 2_147_483_647) throw new Error('is not a duration between 1ms and 24d');
+  return timeoutMs;
 }
 
 export function parseWholeNumber(text: string): number {
@@ -50,10 +50,10 @@ export function parseKeepCount(text: string): number {
  * text.
  */
 export function parseLabel(text: string): readonly [key: string, value: string] {
-  const at = text.indexOf('=');
-  const key = text.slice(0, at);
-  const value = text.slice(at + 1);
-  if (at < 1) throw new Error('is not KEY=VALUE');
+  const separatorIndex = text.indexOf('=');
+  const key = text.slice(0, separatorIndex);
+  const value = text.slice(separatorIndex + 1);
+  if (separatorIndex < 1) throw new Error('is not KEY=VALUE');
   if (!/^[A-Za-z0-9]([A-Za-z0-9._/-]{0,251}[A-Za-z0-9])?$/.test(key)) {
     throw new Error(
       'has a key that is not made of letters, digits, ".", "_", "/" and "-", with a letter or a digit at both ends',

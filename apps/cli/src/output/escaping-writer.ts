@@ -16,8 +16,8 @@ interface SafeWriter {
 export function createSafeWriter(stream: NodeJS.WritableStream): SafeWriter {
   return {
     write(text, styleOf) {
-      const harmless = printable(text);
-      stream.write(styleOf === undefined ? harmless : applyStyles(harmless, styleOf, stream));
+      const printableText = printable(text);
+      stream.write(styleOf === undefined ? printableText : applyStyles(printableText, styleOf, stream));
     },
   };
 }

@@ -35,17 +35,17 @@ export function createLineDisplay(
   };
   return {
     show(progress) {
-      const at = now();
+      const nowMs = now();
       if (progress.stage !== stage) {
         endStage();
         stage = progress.stage;
         rate = new TransferRate();
-        shownAt = at;
+        shownAt = nowMs;
       }
-      const { text } = describeProgress(progress, rate.addSample(at, progress.bytes));
+      const { text } = describeProgress(progress, rate.addSample(nowMs, progress.bytes));
       pendingLine = text;
-      if (at - shownAt < EVERY_MS) return;
-      shownAt = at;
+      if (nowMs - shownAt < EVERY_MS) return;
+      shownAt = nowMs;
       write(text);
       isAnyShown = true;
       pendingLine = undefined;
@@ -74,16 +74,16 @@ export async function createBarDisplay(
     clear,
     end: clear,
     show(now) {
-      const at = performance.now();
+      const nowMs = performance.now();
       const isNew = now.stage !== stage;
       if (isNew) {
         clear();
         stage = now.stage;
         rate = new TransferRate();
       }
-      const perSecond = rate.addSample(at, now.bytes);
-      if (!isNew && at - shownAt < REFRESH_MS) return;
-      shownAt = at;
+      const perSecond = rate.addSample(nowMs, now.bytes);
+      if (!isNew && nowMs - shownAt < REFRESH_MS) return;
+      shownAt = nowMs;
       const progressText = describeProgress(now, perSecond);
       const { done, total } = progressText;
       const denominator = total === undefined || total === 0 ? 1 : total;
@@ -124,8 +124,8 @@ export function describeProgress(progress: Progress, perSecond: number | undefin
   const rate = perSecond === undefined ? '' : `, ${formatBytes(Math.round(perSecond))}/s`;
   switch (progress.stage) {
     case 'stream': {
-      const { bytes, expected } = progress;
-      return byteProgress(`reading ${formatAmount(bytes, expected)}`, rate, bytes, expected);
+      const { bytes, expected: expectedBytes } = progress;
+      return formatByteProgress(`reading ${formatAmount(bytes, expectedBytes)}`, rate, bytes, expectedBytes);
     }
     case 'store': {
       const { newRows, knownRows, rowsToStore, rows, bytes } = progress;
@@ -139,28 +139,28 @@ export function describeProgress(progress: Progress, perSecond: number | undefin
       };
     }
     case 'restore': {
-      const { bytes, expected } = progress;
-      return byteProgress(`writing ${formatAmount(bytes, expected)}`, rate, bytes, expected);
+      const { bytes, expected: expectedBytes } = progress;
+      return formatByteProgress(`writing ${formatAmount(bytes, expectedBytes)}`, rate, bytes, expectedBytes);
     }
     case 'thaw': {
-      const { objects, of, bytes, expected } = progress;
-      const thawed = `retrieved ${formatCount(objects)} of ${plural(of, 'object')}, ${formatAmount(bytes, expected)}`;
-      return byteProgress(thawed, '', bytes, expected);
+      const { objects, of, bytes, expected: expectedBytes } = progress;
+      const retrievalText = `retrieved ${formatCount(objects)} of ${plural(of, 'object')}, ${formatAmount(bytes, expectedBytes)}`;
+      return formatByteProgress(retrievalText, '', bytes, expectedBytes);
     }
     case 'copy': {
-      const { objects, bytes, expected } = progress;
-      const copiedText = `copied ${plural(objects, 'object')}, ${formatAmount(bytes, expected)}`;
-      return byteProgress(copiedText, rate, bytes, expected);
+      const { objects, bytes, expected: expectedBytes } = progress;
+      const copiedText = `copied ${plural(objects, 'object')}, ${formatAmount(bytes, expectedBytes)}`;
+      return formatByteProgress(copiedText, rate, bytes, expectedBytes);
     }
     case 'check': {
-      const { objects, bytes, expected } = progress;
-      const readingText = `reading ${plural(objects, 'object')}, ${formatAmount(bytes, expected)}`;
-      return byteProgress(readingText, rate, bytes, expected);
+      const { objects, bytes, expected: expectedBytes } = progress;
+      const readingText = `reading ${plural(objects, 'object')}, ${formatAmount(bytes, expectedBytes)}`;
+      return formatByteProgress(readingText, rate, bytes, expectedBytes);
     }
   }
 }
 
-function byteProgress(
+function formatByteProgress(
   shortText: string,
   rate: string,
   doneBytes: number,
@@ -207,8 +207,8 @@ export class TransferRate {
     if (bytes < (samples.at(-1)?.bytes ?? 0)) samples.length = 0;
     samples.push({ at, bytes });
     while (samples.length > 2 && at - samples[1]!.at >= WINDOW_MS) samples.shift();
-    const [first] = samples;
-    const elapsed = at - first!.at;
-    return elapsed < 200 ? undefined : ((bytes - first!.bytes) * 1000) / elapsed;
+    const [firstSample] = samples;
+    const elapsedMs = at - firstSample!.at;
+    return elapsedMs < 200 ? undefined : ((bytes - firstSample!.bytes) * 1000) / elapsedMs;
   }
 }

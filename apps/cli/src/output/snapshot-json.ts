@@ -4,7 +4,7 @@ import { type Loss, type SnapshotSummary } from '@etcd-kloset/kloset';
  * Returns a snapshot for `--json`. Fields may be added but never removed. Missing values are null, so that
  * every field is always present. Hashes are numbers, as in etcdutl's JSON output.
  */
-export function snapshotDocument(summary: SnapshotSummary) {
+export function toSnapshotDocument(summary: SnapshotSummary) {
   const { id, cluster, time, source, etcd } = summary;
   return {
     snapshot: id,
@@ -54,8 +54,8 @@ export function snapshotDocument(summary: SnapshotSummary) {
  * Describes the data that a snapshot has permanently lost. Key names are left out, because only the owner may
  * read them.
  */
-export function lossDocument({ rows, ofRows, buckets, files, keys }: Omit<Loss, 'objects' | 'names'>) {
+export function toLossDocument({ rows, ofRows, buckets, files, keys }: Omit<Loss, 'objects' | 'names'>) {
   return { rows, ofRows, buckets, files, keys };
 }
 
-export type SnapshotDocument = ReturnType<typeof snapshotDocument>;
+export type SnapshotDocument = ReturnType<typeof toSnapshotDocument>;

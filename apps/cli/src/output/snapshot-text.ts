@@ -16,7 +16,7 @@ export function formatStoredSnapshot(summary: SnapshotSummary, howDated?: string
   return [
     formatSnapshotTitle(summary),
     formatFields([
-      ...contentFields(summary).map(([name, text]): [string, string | undefined] =>
+      ...listContentFields(summary).map(([name, text]): [string, string | undefined] =>
         name === 'time' && howDated !== undefined ? [name, `${text!}, ${howDated}`] : [name, text],
       ),
       [
@@ -35,7 +35,7 @@ export function formatStoredSnapshot(summary: SnapshotSummary, howDated?: string
   ].join('\n');
 }
 
-export function contentFields({
+export function listContentFields({
   time,
   revision,
   compactRevision,
@@ -47,11 +47,11 @@ export function contentFields({
   insteadOf,
   copiedFrom,
 }: SnapshotSummary): [string, string | undefined][] {
-  const compacted = compactRevision > 0 ? `, compacted up to ${formatCount(compactRevision)}` : '';
+  const compactionSuffix = compactRevision > 0 ? `, compacted up to ${formatCount(compactRevision)}` : '';
   const version = etcd.version ?? etcd.storageVersion;
   return [
     ['time', formatTime(time)],
-    ['revision', `${formatCount(revision)}${compacted}`],
+    ['revision', `${formatCount(revision)}${compactionSuffix}`],
     ['etcd', [version, etcd.member && `member ${etcd.member}`].filter(Boolean).join(', ') || undefined],
     [
       'encoding',
@@ -70,7 +70,7 @@ export function hashFields({
   hashKV,
   etcd,
 }: SnapshotSummary): [string, string | undefined][] {
-  const equal = hashKV.filter((answer) => answer.equal).length;
+  const matchCount = hashKV.filter((answer) => answer.equal).length;
   const voters = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
   const silentCount = voters - hashKV.length;
   return [
@@ -80,7 +80,7 @@ export function hashFields({
       // Behind a grpc-proxy the number of voters is unknown.
       hashKV.length === 0 || etcd.members.length === 0
         ? undefined
-        : `${equal} of ${plural(voters, 'voter')} ${equal === 1 ? 'has' : 'have'} the same HashKV${silentCount === 0 ? '' : `; ${silentCount} did not answer`}`,
+        : `${matchCount} of ${plural(voters, 'voter')} ${matchCount === 1 ? 'has' : 'have'} the same HashKV${silentCount === 0 ? '' : `; ${silentCount} did not answer`}`,
     ],
   ];
 }

@@ -33,11 +33,11 @@ export class TextBuffer {
   }
 
   *readPieces(): Generator<string> {
-    let at = 0;
+    let offset = 0;
     for (const size of this.#pieces) {
       const piece = Buffer.allocUnsafe(size);
-      readFully(this.#file!, piece, at);
-      at += size;
+      readFully(this.#file!, piece, offset);
+      offset += size;
       yield piece.toString();
     }
     yield this.#text.join('');

@@ -32,8 +32,8 @@ export function formatKeyName(key: string, place: ObjectKey | undefined): string
 
 export function formatKind({ group = '', resource }: ObjectKey): string {
   // A custom API group may reuse the name of a built-in resource, so its name is appended.
-  const isOwn = !group.includes('.') || group.endsWith('.k8s.io');
-  return isOwn ? resource : `${resource}.${group}`;
+  const isBuiltInGroup = !group.includes('.') || group.endsWith('.k8s.io');
+  return isBuiltInGroup ? resource : `${resource}.${group}`;
 }
 
 /**
@@ -55,9 +55,11 @@ export function diffValueLines(
   if (patch === undefined) return [...prefixLines('-', oldText), ...prefixLines('+', now)];
   const isYaml = after?.content.is === 'object';
   return patch.hunks.flatMap(({ lines, newStart }) => {
-    const first = newStart - 1 + lines.findIndex((line) => !line.startsWith(' '));
-    const place = isYaml ? yamlPathAt(splitLines(now), first) : `line ${first + 1}`;
-    return [place === '' ? '@@' : `@@ ${place}`, ...truncateLongLines(lines)];
+    const firstChangedLine = newStart - 1 + lines.findIndex((line) => !line.startsWith(' '));
+    const locationText = isYaml
+      ? findYamlPath(splitLines(now), firstChangedLine)
+      : `line ${firstChangedLine + 1}`;
+    return [locationText === '' ? '@@' : `@@ ${locationText}`, ...truncateLongLines(lines)];
   });
 }
 
@@ -79,9 +81,9 @@ function formatBothValues(
   const contents = values.map((value) => value?.content);
   const texts = contents.map((content) => (content?.is === 'text' ? content.text : undefined));
   if (contents.every((content) => content === undefined || content.is === 'text')) {
-    const indented = texts.map((text) => text && indentedJson(text));
-    const isJson = texts.every((text, i) => text === undefined || indented[i] !== undefined);
-    if (isJson && indented[0] !== indented[1]) return indented;
+    const indentedTexts = texts.map((text) => text && formatIndentedJson(text));
+    const isJson = texts.every((text, i) => text === undefined || indentedTexts[i] !== undefined);
+    if (isJson && indentedTexts[0] !== indentedTexts[1]) return indentedTexts;
     // A missing final newline is shown only if one of the two texts has one.
     return texts.some((text) => text?.endsWith('\n')) ? texts : texts.map((text) => text && `${text}\n`);
   }
@@ -94,11 +96,11 @@ function formatValue({ bytes, content }: ReadValue, options: ValueTextOptions = 
     case 'object':
       return formatObject(content, options);
     case 'text':
-      return `${indentedJson(content.text) ?? content.text}\n`;
+      return `${formatIndentedJson(content.text) ?? content.text}\n`;
     case 'bytes': {
-      const { what = 'Binary data.' } = content;
+      const { what: description = 'Binary data.' } = content;
       const digest = createHash('sha256').update(bytes).digest('hex');
-      return `${formatBytes(bytes.length)}, SHA-256 ${digest}\n${what}\n`;
+      return `${formatBytes(bytes.length)}, SHA-256 ${digest}\n${description}\n`;
     }
   }
 }
@@ -108,12 +110,12 @@ function formatObject(
   { withNoise, showSecrets }: ValueTextOptions,
 ): string {
   const shownObject = withNoise === true ? object : withoutNoise(object);
-  const unknown = unknownFields.map((field) => `# unknown field: ${field}\n`).join('');
-  return toYaml(showSecrets === true ? shownObject : maskSecrets(shownObject)) + unknown;
+  const unknownFieldComments = unknownFields.map((field) => `# unknown field: ${field}\n`).join('');
+  return toYaml(showSecrets === true ? shownObject : maskSecrets(shownObject)) + unknownFieldComments;
 }
 
 /** Indents JSON, because a diff of single-line JSON is unreadable. Returns undefined for other text. */
-function indentedJson(text: string): string | undefined {
+function formatIndentedJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {
     return `${toJson(parseJson(text), 2)}\n`;
@@ -131,20 +133,20 @@ function prefixLines(sign: string, text: string): string[] {
 }
 
 /** Returns the path of the YAML fields that enclose a line, such as `spec.template.spec`. */
-function yamlPathAt(lines: readonly string[], line: number): string {
+function findYamlPath(lines: readonly string[], line: number): string {
   const path: string[] = [];
-  let depth = yamlDepth(lines[line] ?? '');
-  for (let at = line - 1; at >= 0 && depth > 0; at--) {
-    const [, indent, name] = /^( *(?:- )*)([^\s:]+):(?: \|[-+]?)?$/.exec(lines[at]!) ?? [];
-    if (indent === undefined || yamlDepth(lines[at]!) >= depth) continue;
-    depth = yamlDepth(lines[at]!);
+  let depth = computeYamlDepth(lines[line] ?? '');
+  for (let lineIndex = line - 1; lineIndex >= 0 && depth > 0; lineIndex--) {
+    const [, indent, name] = /^( *(?:- )*)([^\s:]+):(?: \|[-+]?)?$/.exec(lines[lineIndex]!) ?? [];
+    if (indent === undefined || computeYamlDepth(lines[lineIndex]!) >= depth) continue;
+    depth = computeYamlDepth(lines[lineIndex]!);
     path.unshift(name!);
   }
   return path.join('.');
 }
 
 /** A list item has the same indentation as its parent field, so it counts as half a level deeper. */
-function yamlDepth(line: string): number {
+function computeYamlDepth(line: string): number {
   return /^ */.exec(line)![0].length * 2 + (/^ *- /.test(line) ? 1 : 0);
 }
 
@@ -153,38 +155,40 @@ const BEFORE_CHANGE = 80;
 
 /** Truncates long lines to the part around their first difference. */
 function truncateLongLines(lines: readonly string[]): string[] {
-  const removed: string[] = [];
+  const removedLines: string[] = [];
   const counterparts = new Map<number, string>();
-  let added = 0;
-  for (const [at, line] of lines.entries()) {
-    if (line.startsWith('-')) removed.push(line);
-    else if (line.startsWith('+')) counterparts.set(at, removed[added++] ?? '');
-    else added = removed.length = 0;
+  let addedCount = 0;
+  for (const [lineIndex, line] of lines.entries()) {
+    if (line.startsWith('-')) removedLines.push(line);
+    else if (line.startsWith('+')) counterparts.set(lineIndex, removedLines[addedCount++] ?? '');
+    else addedCount = removedLines.length = 0;
   }
-  const changeIn = new Map<string, number>();
-  for (const [at, otherLine] of counterparts) {
-    const from = firstDifference(lines[at]!, otherLine);
-    changeIn.set(lines[at]!, from);
-    changeIn.set(otherLine, from);
+  const changeOffsetByLine = new Map<string, number>();
+  for (const [lineIndex, otherLine] of counterparts) {
+    const differenceOffset = findFirstDifference(lines[lineIndex]!, otherLine);
+    changeOffsetByLine.set(lines[lineIndex]!, differenceOffset);
+    changeOffsetByLine.set(otherLine, differenceOffset);
   }
-  return lines.map((line) => line.slice(0, 1) + truncateAround(line.slice(1), changeIn.get(line) ?? 0));
+  return lines.map(
+    (line) => line.slice(0, 1) + truncateAround(line.slice(1), changeOffsetByLine.get(line) ?? 0),
+  );
 }
 
-function firstDifference(a: string, b: string): number {
-  let at = 1;
-  while (at < a.length && a[at] === b[at]) at++;
-  return at - 1;
+function findFirstDifference(a: string, b: string): number {
+  let offset = 1;
+  while (offset < a.length && a[offset] === b[offset]) offset++;
+  return offset - 1;
 }
 
 function truncateAround(line: string, change: number): string {
   if (line.length <= MAX_LINE_LENGTH) return line;
-  const from = Math.max(0, change - BEFORE_CHANGE);
-  const part = line.slice(from, from + MAX_LINE_LENGTH).toWellFormed();
-  return `${from > 0 ? '…' : ''}${part}… (${line.length} characters)`;
+  const startOffset = Math.max(0, change - BEFORE_CHANGE);
+  const part = line.slice(startOffset, startOffset + MAX_LINE_LENGTH).toWellFormed();
+  return `${startOffset > 0 ? '…' : ''}${part}… (${line.length} characters)`;
 }
 
 /** Returns a value for `--json`: the decoded object for a Kubernetes value, and the exact bytes otherwise. */
-export function valueDocument(value: ReadValue | undefined, showSecrets: boolean) {
+export function toValueDocument(value: ReadValue | undefined, showSecrets: boolean) {
   if (value === undefined) return null;
   const { bytes, content } = value;
   if (content.is !== 'object') return toTextOrBase64Field('value', bytes);

@@ -2,7 +2,7 @@ import { allCommands, helpSections, shownCommands } from '../commands/all-comman
 import { type CommandDefinition } from '../commands/command.ts';
 import { EXIT_CODES } from '../commands/exit-codes.ts';
 import { describeCommand, describeOption, formatExamples, groupHeading, sortByGroup } from '../help.ts';
-import { flagName, type Option, OPTION_GROUPS, variableName } from '../options/option.ts';
+import { toFlagName, type Option, OPTION_GROUPS, toVariableName } from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
 import { isThawOutput, type JsonOutput } from './json-outputs.ts';
 import { formatShape } from './json-shape.ts';
@@ -39,7 +39,7 @@ non-zero exit code. If \`status\` cannot read the store, it prints both the erro
 
 /** Returns docs/reference/cli.md, before Prettier formats it. */
 export function renderCliReference(outputs: JsonOutputs): string {
-  const shared = findSharedOptions();
+  const sharedOptions = findSharedOptions();
   const listedCommands = new Set(Object.values(helpSections).flat());
   const sections = {
     ...helpSections,
@@ -48,36 +48,38 @@ export function renderCliReference(outputs: JsonOutputs): string {
   const thaw = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
   return [
     INTRODUCTION,
-    markdownTable(
+    formatMarkdownTable(
       ['Command', 'Purpose'],
-      shownCommands.map(({ name, about }) => [headingLink(inlineCode(name), name), about]),
+      shownCommands.map(({ name, about }) => [formatHeadingLink(formatInlineCode(name), name), about]),
     ),
     ...Object.entries(sections).flatMap(([title, commands]) => [
       `## ${title}`,
-      ...commands.flatMap((command) => renderCommand(command, shared, outputs.get(command.name) ?? [])),
+      ...commands.flatMap((command) =>
+        renderCommand(command, sharedOptions, outputs.get(command.name) ?? []),
+      ),
     ]),
     '## Shared options',
     ...OPTION_GROUPS.flatMap((group) => [
       `### ${groupHeading(group)}`,
-      optionTable([...shared].filter(([, option]) => option.group === group)),
+      formatOptionTable([...sharedOptions].filter(([, option]) => option.group === group)),
     ]),
     VARIABLES,
     '## Exit codes',
-    markdownTable(['Code', 'Meaning'], EXIT_CODES),
+    formatMarkdownTable(['Code', 'Meaning'], EXIT_CODES),
     JSON_RULES,
     'Commands that read from cold storage describe the retrieval with this type:',
-    codeBlock('ts', `type Thaw = ${formatShape(thaw)};`),
+    formatCodeBlock('ts', `type Thaw = ${formatShape(thaw)};`),
     ...renderFormerNames(),
   ].join('\n\n');
 }
 
 /** Returns each option of a help group in the form that most commands use. A command lists its own variant itself. */
 function findSharedOptions(): ReadonlyMap<string, Option<unknown>> {
-  const grouped = shownCommands
+  const groupedOptions = shownCommands
     .flatMap(({ options }) => Object.entries(options))
     .filter(([, { group, hidden }]) => group !== undefined && !hidden);
   return new Map(
-    Array.from(Map.groupBy(grouped, ([key]) => key).values(), (usages) => {
+    Array.from(Map.groupBy(groupedOptions, ([key]) => key).values(), (usages) => {
       const variants = [...Map.groupBy(usages, ([, option]) => describeOption(option)).values()];
       return variants.toSorted((a, b) => b.length - a.length)[0]![0]!;
     }),
@@ -96,27 +98,30 @@ function renderCommand(
   const groups = Array.from(
     Map.groupBy(visibleOptions.filter(isShared), ([, { group }]) => group),
     ([group, options]) => {
-      const isWhole = options.length === [...shared.values()].filter((each) => each.group === group).length;
-      const optionsSuffix = isWhole
+      const isWholeGroup =
+        options.length === [...shared.values()].filter((each) => each.group === group).length;
+      const optionsSuffix = isWholeGroup
         ? ''
-        : ` (${options.map(([key]) => inlineCode(flagName(key))).join(', ')})`;
-      return `${headingLink(group!, groupHeading(group))}${optionsSuffix}`;
+        : ` (${options.map(([key]) => formatInlineCode(toFlagName(key))).join(', ')})`;
+      return `${formatHeadingLink(group!, groupHeading(group))}${optionsSuffix}`;
     },
   );
   return [
     `### ${command.name}`,
-    inlineCode([PROGRAM, command.name, ...command.arguments.map(({ name }) => name), '[options]'].join(' ')),
+    formatInlineCode(
+      [PROGRAM, command.name, ...command.arguments.map(({ name }) => name), '[options]'].join(' '),
+    ),
     escapeMarkdown(describeCommand(command)),
     ...(command.arguments.length === 0
       ? []
       : [
           command.arguments
-            .map(({ name, about }) => `- ${inlineCode(name)}: ${escapeMarkdown(about)}`)
+            .map(({ name, about }) => `- ${formatInlineCode(name)}: ${escapeMarkdown(about)}`)
             .join('\n'),
         ]),
-    ...(ownOptions.length === 0 ? [] : [optionTable(ownOptions)]),
+    ...(ownOptions.length === 0 ? [] : [formatOptionTable(ownOptions)]),
     ...(groups.length === 0 ? [] : [`Shared options: ${groups.join(', ')}.`]),
-    codeBlock('sh', formatExamples(command, '')),
+    formatCodeBlock('sh', formatExamples(command, '')),
     ...('json' in command.options ? [renderOutputs(command.name, outputs)] : []),
   ];
 }
@@ -130,21 +135,21 @@ function renderOutputs(command: string, outputs: readonly JsonOutput[]): string 
       fields.set('thaw', { shape: { scalars: new Set(['Thaw']) }, isOptional: false });
     return `${when === undefined ? '' : `// ${when}\n`}type Output = ${formatShape(isThawOutput(output) ? { ...shape, fields } : shape)};`;
   });
-  const distinct = [...new Set(types)];
-  const summary = distinct.length === 1 ? 'JSON output' : 'JSON output (one of these)';
-  return `<details><summary>${summary}</summary>\n\n${codeBlock('ts', distinct.join('\n\n'))}\n\n</details>`;
+  const distinctTypes = [...new Set(types)];
+  const summary = distinctTypes.length === 1 ? 'JSON output' : 'JSON output (one of these)';
+  return `<details><summary>${summary}</summary>\n\n${formatCodeBlock('ts', distinctTypes.join('\n\n'))}\n\n</details>`;
 }
 
-function optionTable(options: readonly NamedOption[]): string {
-  return markdownTable(
+function formatOptionTable(options: readonly NamedOption[]): string {
+  return formatMarkdownTable(
     ['Option', 'Description', 'Variable'],
     options.map(([key, option]) => {
       const { letter, placeholder, commandLineOnly, alsoEnv } = option;
-      const flag = inlineCode([flagName(key), placeholder ?? []].flat().join(' '));
+      const flag = formatInlineCode([toFlagName(key), placeholder ?? []].flat().join(' '));
       return [
-        letter === undefined ? flag : `${inlineCode(`-${letter}`)}, ${flag}`,
+        letter === undefined ? flag : `${formatInlineCode(`-${letter}`)}, ${flag}`,
         escapeMarkdown(describeOption({ ...option, alsoEnv: [] })),
-        commandLineOnly ? '' : [variableName(key), ...alsoEnv].map(inlineCode).join(', '),
+        commandLineOnly ? '' : [toVariableName(key), ...alsoEnv].map(formatInlineCode).join(', '),
       ];
     }),
   );
@@ -152,7 +157,7 @@ function optionTable(options: readonly NamedOption[]): string {
 
 function renderFormerNames(): string[] {
   const commands = allCommands.flatMap(({ name, replacedBy }) =>
-    replacedBy === undefined ? [] : [[inlineCode(name), inlineCode(replacedBy)]],
+    replacedBy === undefined ? [] : [[formatInlineCode(name), formatInlineCode(replacedBy)]],
   );
   const usages = shownCommands.flatMap(({ name, options }) =>
     Object.entries(options).flatMap(([key, { aliases, hidden }]) => [
@@ -166,19 +171,19 @@ function renderFormerNames(): string[] {
   const options = Array.from(
     Map.groupBy(usages, ({ former, current }) => `${former} ${current}`).values(),
     (sameUsages) => [
-      inlineCode(flagName(sameUsages[0]!.former)) +
+      formatInlineCode(toFlagName(sameUsages[0]!.former)) +
         (sameUsages.length > 2 ? '' : ` (${sameUsages.map(({ command }) => command).join(', ')})`),
-      inlineCode(flagName(sameUsages[0]!.current)),
+      formatInlineCode(toFlagName(sameUsages[0]!.current)),
     ],
   );
   return [
     '## Former names',
     'These names and their environment variables keep working, but the help no longer lists them.',
-    markdownTable(['Former name', 'Current name'], [...commands, ...options]),
+    formatMarkdownTable(['Former name', 'Current name'], [...commands, ...options]),
   ];
 }
 
-function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+function formatMarkdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   return [header, header.map(() => '---'), ...rows]
     .map((cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
     .join('\n');
@@ -189,14 +194,14 @@ function escapeMarkdown(text: string): string {
   return text.replace(/`[^`]*`|[\\*<[]/g, (match) => (match.startsWith('`') ? match : `\\${match}`));
 }
 
-function headingLink(text: string, heading: string): string {
+function formatHeadingLink(text: string, heading: string): string {
   return `[${text}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
 }
 
-function inlineCode(text: string): string {
+function formatInlineCode(text: string): string {
   return `\`${text}\``;
 }
 
-function codeBlock(language: string, text: string): string {
+function formatCodeBlock(language: string, text: string): string {
   return `\`\`\`${language}\n${text}\n\`\`\``;
 }

@@ -10,7 +10,7 @@
  */
 import path from 'node:path';
 import ts from 'typescript';
-import { mergeTypeIntoShape, emptyShape, type JsonShape } from './json-shape.ts';
+import { mergeTypeIntoShape, createEmptyShape, type JsonShape } from './json-shape.ts';
 
 export interface JsonOutput {
   /** When the command prints this document, if it can print several. */
@@ -75,10 +75,10 @@ function findProperty({ properties }: ts.ObjectLiteralExpression, name: string):
 /** Returns all nodes of `start` and of the top-level functions and variables below `folders` that it refers to. */
 function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: readonly string[]): ts.Node[] {
   const declarations = new Set([start]);
-  const reachable: ts.Node[] = [];
+  const reachableNodes: ts.Node[] = [];
   for (const declaration of declarations) {
     const nodes = listDescendants(declaration);
-    reachable.push(...nodes);
+    reachableNodes.push(...nodes);
     for (const symbol of findReferences(nodes, checker)) {
       const target = (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
         .valueDeclaration;
@@ -91,23 +91,23 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: re
       if (!ts.isSourceFile(statement) && ts.isSourceFile(statement.parent)) declarations.add(target);
     }
   }
-  return reachable;
+  return reachableNodes;
 }
 
 function findReferences(nodes: readonly ts.Node[], checker: ts.TypeChecker): ts.Symbol[] {
   const identifiers = nodes.filter(ts.isIdentifier);
   const names = new Set(identifiers.map(({ text }) => text));
-  const direct = identifiers
+  const directReferences = identifiers
     .filter((each) => !isPropertyName(each))
     .flatMap((each) => checker.resolveName(each.text, each, ts.SymbolFlags.Value, true) ?? []);
   // Of a module that is loaded with `import()`, the exports that this code mentions count as used.
-  const imported = nodes
+  const importedReferences = nodes
     .filter(ts.isCallExpression)
     .filter(({ expression }) => expression.kind === ts.SyntaxKind.ImportKeyword)
     .flatMap((call) => checker.getSymbolAtLocation(call.arguments[0]!) ?? [])
     .flatMap((module) => checker.getExportsOfModule(module))
     .filter(({ name }) => names.has(name));
-  return [...direct, ...imported];
+  return [...directReferences, ...importedReferences];
 }
 
 function isPropertyName(node: ts.Identifier): boolean {
@@ -117,11 +117,15 @@ function isPropertyName(node: ts.Identifier): boolean {
 
 function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): JsonOutput[] {
   const outputs: JsonOutput[] = [];
-  const streamedShape = emptyShape();
-  const thawFields = emptyShape();
-  const planFields: JsonShape = { ...emptyShape(), fields: new Map() };
-  const tagged: (readonly [at: string, node: ts.Node])[] = [];
-  const add = (shape: JsonShape, node: ts.Node, type = checker.getTypeAtLocation(node)): JsonShape => {
+  const streamedShape = createEmptyShape();
+  const thawFields = createEmptyShape();
+  const planFields: JsonShape = { ...createEmptyShape(), fields: new Map() };
+  const taggedNodes: (readonly [at: string, node: ts.Node])[] = [];
+  const addTypeToShape = (
+    shape: JsonShape,
+    node: ts.Node,
+    type = checker.getTypeAtLocation(node),
+  ): JsonShape => {
     try {
       mergeTypeIntoShape(shape, type, checker);
       return shape;
@@ -132,37 +136,37 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
       );
     }
   };
-  const returnType = (node: ts.Node): ts.Type =>
+  const getReturnType = (node: ts.Node): ts.Type =>
     checker.getTypeAtLocation(node).getCallSignatures()[0]!.getReturnType();
   for (const node of nodes) {
     if (ts.isCallExpression(node) && /\breport\.(answer|done)$/.test(node.expression.getText())) {
       const statement = ts.findAncestor(node, ts.isStatement)!;
       outputs.push({
-        when: /--json: (.*)/.exec(leadingComments(statement))?.[1],
-        shape: add(emptyShape(), node.arguments[0]!),
+        when: /--json: (.*)/.exec(getLeadingComments(statement))?.[1],
+        shape: addTypeToShape(createEmptyShape(), node.arguments[0]!),
       });
     } else if (ts.isCallExpression(node) && node.expression.getText() === 'confirmPlan') {
-      if (node.arguments[2] !== undefined) add(planFields, node.arguments[2]);
+      if (node.arguments[2] !== undefined) addTypeToShape(planFields, node.arguments[2]);
     } else if (ts.isObjectLiteralExpression(node)) {
       const document = findProperty(node, 'document');
       if (document === undefined) continue;
-      if (findProperty(node, 'subject') !== undefined) add(thawFields, document);
+      if (findProperty(node, 'subject') !== undefined) addTypeToShape(thawFields, document);
       else if (findProperty(node, 'text') !== undefined)
-        add(findShapeAtPath(streamedShape, '[]'), document, returnType(document));
+        addTypeToShape(findShapeAtPath(streamedShape, '[]'), document, getReturnType(document));
     } else if (ts.isFunctionDeclaration(node)) {
-      const at = /@json (\S+)/.exec(leadingComments(node))?.[1];
-      if (at !== undefined) tagged.push([at, node]);
+      const jsonPath = /@json (\S+)/.exec(getLeadingComments(node))?.[1];
+      if (jsonPath !== undefined) taggedNodes.push([jsonPath, node]);
     }
   }
   // A document is added before its parts.
-  for (const [at, node] of tagged.sort(([a], [b]) => a.length - b.length))
-    add(findShapeAtPath(streamedShape, at), node, returnType(node));
-  for (const [marker, extra] of [
+  for (const [jsonPath, node] of taggedNodes.sort(([a], [b]) => a.length - b.length))
+    addTypeToShape(findShapeAtPath(streamedShape, jsonPath), node, getReturnType(node));
+  for (const [marker, extraFields] of [
     ['thaw', thawFields],
     ['plan', planFields],
   ] as const) {
     const fields = outputs.find(({ shape }) => shape.fields?.has(marker))?.shape.fields;
-    for (const [name, field] of extra.fields ?? []) fields?.set(name, field);
+    for (const [name, field] of extraFields.fields ?? []) fields?.set(name, field);
   }
   if ((streamedShape.fields ?? streamedShape.items) !== undefined)
     outputs.unshift({ when: undefined, shape: streamedShape });
@@ -173,17 +177,17 @@ export function isThawOutput({ shape }: JsonOutput): boolean {
   return shape.fields?.has('thaw') === true;
 }
 
-function leadingComments(node: ts.Node): string {
+function getLeadingComments(node: ts.Node): string {
   return node.getFullText().slice(0, node.getLeadingTriviaWidth());
 }
 
 /** Returns the part of a document that a `@json` tag describes: `.` for the document, `[]` or `.field[]` for array items. */
 function findShapeAtPath(document: JsonShape, at: string): JsonShape {
   if (at === '.') return document;
-  if (at === '[]') return (document.items ??= emptyShape());
-  const items = emptyShape();
+  if (at === '[]') return (document.items ??= createEmptyShape());
+  const items = createEmptyShape();
   (document.fields ??= new Map()).set(at.slice(1, -2), {
-    shape: { ...emptyShape(), items },
+    shape: { ...createEmptyShape(), items },
     isOptional: true,
   });
   return items;

@@ -19,7 +19,7 @@ interface JsonField {
 /** A longer list of strings, such as all error codes of a library, is shown as `string`. */
 const MAX_LITERALS = 20;
 
-export function emptyShape(): JsonShape {
+export function createEmptyShape(): JsonShape {
   return { scalars: new Set() };
 }
 
@@ -31,9 +31,9 @@ export function mergeTypeIntoShape(shape: JsonShape, type: ts.Type, checker: ts.
   } else if (type.isUnion()) {
     for (const member of type.types) mergeTypeIntoShape(shape, member, checker);
   } else if (checker.isArrayLikeType(type) && type.getNumberIndexType() !== undefined) {
-    mergeTypeIntoShape((shape.items ??= emptyShape()), type.getNumberIndexType()!, checker);
+    mergeTypeIntoShape((shape.items ??= createEmptyShape()), type.getNumberIndexType()!, checker);
   } else if (type.getStringIndexType() !== undefined) {
-    mergeTypeIntoShape((shape.values ??= emptyShape()), type.getStringIndexType()!, checker);
+    mergeTypeIntoShape((shape.values ??= createEmptyShape()), type.getStringIndexType()!, checker);
   } else if (!(type.flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Never))) {
     mergeObjectIntoShape(shape, type, checker);
   }
@@ -66,7 +66,7 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
       ({ flags }) => flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Never),
     ).length;
     if (undefinedCount === members.length) continue;
-    const field = fields.get(property.name) ?? { shape: emptyShape(), isOptional: !isFirst };
+    const field = fields.get(property.name) ?? { shape: createEmptyShape(), isOptional: !isFirst };
     fields.set(property.name, field);
     if (undefinedCount === 0) presentNames.add(property.name);
     mergeTypeIntoShape(field.shape, value, checker);

@@ -26,8 +26,11 @@ export async function checkAuthentication(
   connection: EtcdConnection,
   users: FillVolumeTask['users'],
 ): Promise<void> {
-  const [restored, live] = [await readFileAuthState(file), await readLiveAuthState(connection)];
-  const error = 'error' in live ? live.error : undefined;
+  const [restoredAuthState, liveAuthState] = [
+    await readFileAuthState(file),
+    await readLiveAuthState(connection),
+  ];
+  const error = 'error' in liveAuthState ? liveAuthState.error : undefined;
   // The certificates stay the same in the restored cluster, whereas its users may differ.
   if (error !== undefined && !isRejectedUser(error) && isConnectionSettingsError(error)) {
     throw new CliError('restore-job.no-access', error.message, {
@@ -35,14 +38,18 @@ export async function checkAuthentication(
       cause: error,
     });
   }
-  if (live.status === 'enabled' && !restored.enabled && users !== 'none') {
+  if (liveAuthState.status === 'enabled' && !restoredAuthState.enabled && users !== 'none') {
     throw new CliError('restore-job.other-users', 'the restore would turn etcd’s authentication off', {
       advice:
         'Back this etcd up with a BackupTarget, so that its users can be kept. To turn authentication off, set into.users to None.',
     });
   }
-  if (restored.enabled) await requireRootUser(restored, connection);
-  if (live.status === 'enabled' && users === 'current' && !hasLiveUsers(restored, live)) {
+  if (restoredAuthState.enabled) await requireRootUser(restoredAuthState, connection);
+  if (
+    liveAuthState.status === 'enabled' &&
+    users === 'current' &&
+    !hasLiveUsers(restoredAuthState, liveAuthState)
+  ) {
     throw new CliError(
       'restore-job.other-users',
       'etcd’s users, roles or passwords have changed since its last backup',
@@ -58,15 +65,15 @@ export async function checkAuthentication(
 async function requireRootUser({ users }: AuthState, { auth, tls }: EtcdConnection): Promise<void> {
   const name = auth?.user ?? (await readCommonName(tls?.certFile));
   const user = users.find((each) => each.name === name);
-  const refuse = (reason: string): CliError =>
+  const noAccessError = (reason: string): CliError =>
     new CliError('restore-job.no-access', `the restored etcd would reject the run’s credentials: ${reason}`, {
       advice: `Give credentials of a user with the role root, as they were at the snapshot in the plan’s line Users, ${OTHER_CREDENTIALS}`,
     });
-  if (name === undefined) throw refuse('authentication is enabled, and no user is given');
+  if (name === undefined) throw noAccessError('authentication is enabled, and no user is given');
   if (user?.roles.includes('root') !== true)
-    throw refuse(`it has no user ${JSON.stringify(name)} with the role root`);
+    throw noAccessError(`it has no user ${JSON.stringify(name)} with the role root`);
   if (auth !== undefined && !(await compare(auth.password, user.passwordHash)))
-    throw refuse(`the user ${JSON.stringify(name)} has another password`);
+    throw noAccessError(`the user ${JSON.stringify(name)} has another password`);
 }
 
 async function readCommonName(certFile: string | undefined): Promise<string | undefined> {

@@ -9,9 +9,9 @@ import { type JobContext, toConnection } from './job-context.ts';
 /** Creates a member's data directory. A volume that already holds data is refused, not overwritten. */
 export async function fillVolume(task: FillVolumeTask, context: JobContext): Promise<string> {
   const { report, signal } = context;
-  const created = await mkdir(task.dataDir, { recursive: true, mode: 0o700 });
+  const createdFolder = await mkdir(task.dataDir, { recursive: true, mode: 0o700 });
   // A second attempt of the Job would find these folders, and could not tell them from the volume's own.
-  if (task.shareFiles && created !== undefined) await shareWithGroup(created);
+  if (task.shareFiles && createdFolder !== undefined) await shareWithGroup(createdFolder);
   const plan = await planFileRestore({ ...task, signal });
   const file = await downloadWithTicket(task.source, context);
   await checkAuthentication(file, { ...(await toConnection(task.etcd, context)), signal }, task.users);

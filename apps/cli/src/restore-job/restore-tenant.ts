@@ -22,11 +22,11 @@ export async function restoreTenant(
     Buffer.from(prefix),
     options,
   );
-  const [first] = differing;
-  if (first !== undefined) {
+  const [firstDifference] = differing;
+  if (firstDifference !== undefined) {
     throw new CliError(
       'restore-job.not-verified',
-      `after writing, ${plural(differing.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(first.latin1)}`,
+      `after writing, ${plural(differing.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1)}`,
       {
         advice: `Stop every client that writes below ${prefix}. A value may also exceed etcd's --max-request-bytes.`,
       },

@@ -59,8 +59,8 @@ async function checkRestoredClusterOnce(
   connection: EtcdConnection,
   { report }: JobContext,
 ): Promise<Verdict> {
-  const planned = parseInitialCluster(initialCluster);
-  const clusterId = computeClusterId(planned, initialClusterToken);
+  const plannedMembers = parseInitialCluster(initialCluster);
+  const clusterId = computeClusterId(plannedMembers, initialClusterToken);
   const client = await connectEtcd(connection);
   try {
     if (client.clusterId !== clusterId)
@@ -70,7 +70,7 @@ async function checkRestoredClusterOnce(
       };
     await client.linearizableRevision();
     const members = await client.members();
-    const [names, plannedNames] = [members.map(({ name }) => name), [...planned.keys()]].map((list) =>
+    const [names, plannedNames] = [members.map(({ name }) => name), [...plannedMembers.keys()]].map((list) =>
       list.sort().join(', '),
     );
     if (names !== plannedNames)

@@ -4,7 +4,7 @@ import { type Check, runOnAll } from '@etcd-kloset/recover';
 import { type HostRole } from '../host/host-settings.ts';
 import { type Host, type Session } from './hosts.ts';
 import { listOtherMembers } from './plan.ts';
-import { listTasks, listUnitNames, triggerName } from './units.ts';
+import { listTasks, listUnitNames, getTriggerName } from './units.ts';
 
 export type SetupCheck = Check<
   | 'hosts'
@@ -78,7 +78,7 @@ async function checkMembers(session: Session, hosts: readonly Host[]): Promise<S
 }
 
 export async function checkUnits({ name, run }: Host, role: HostRole): Promise<SetupCheck> {
-  const triggers = listTasks(role).map(triggerName);
+  const triggers = listTasks(role).map(getTriggerName);
   const faults = (await run.readUnitStates(listUnitNames(role))).flatMap((unit) => {
     if (unit.hasFailed) return `${unit.name} has failed`;
     if (!triggers.includes(unit.name)) return [];

@@ -66,7 +66,7 @@ export function findRetentionCommand({ address, cluster, protection, retention }
 
 function formatPlan(plan: Plan): string {
   const { role, hosts, address, survey, cluster, protection, retention, channels } = plan;
-  const generated = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
+  const generatedFiles = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
   const otherMembers = listOtherMembers(hosts.map(({ member }) => member));
   const clusterState = survey.clusters.includes(cluster ?? '') ? 'its backups continue' : 'new in the store';
   const interval = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
@@ -80,7 +80,7 @@ function formatPlan(plan: Plan): string {
     formatFields([
       ['store', `${toPortableAddress(address)} (${survey.bundle === undefined ? 'new' : 'exists'})`],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${clusterState})`],
-      ['owner key', generated.length === 0 ? undefined : `${formatNameList(generated)} (new)`],
+      ['owner key', generatedFiles.length === 0 ? undefined : `${formatNameList(generatedFiles)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describeHost(host, plan)]),
       [
         'left out',

@@ -7,7 +7,7 @@ import { CliError } from '../cli-error.ts';
 import { CONFIG_FOLDER } from '../host/host-configuration.ts';
 import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-host.ts';
 import { installProgram, removeProgram } from './installed-program.ts';
-import { listTasks, listUnitNames, serviceName, stateFolderName, UNIT_FOLDER, UNITS } from './units.ts';
+import { listTasks, listUnitNames, serviceName, getStateFolderName, UNIT_FOLDER, UNITS } from './units.ts';
 
 /** systemd keeps the folders of a temporary user in `private`, and links to them. */
 const UNIT_DATA_FOLDERS = ['/var/cache', '/var/cache/private', '/var/lib', '/var/lib/private'];
@@ -41,7 +41,7 @@ export function createSetupOperations(context: HostContext) {
     /** For a service of a timer, this waits until it has finished. */
     startUnit: (unit: string) => startUnit(context, unit),
     async enableUnits(units: readonly string[]): Promise<void> {
-      await systemctl(context, ['enable', '--now', ...units]);
+      await runSystemctl(context, ['enable', '--now', ...units]);
     },
     readUnitStates: (units: readonly string[]) =>
       Promise.all(units.map((unit) => readUnitState(context, unit))),
@@ -58,13 +58,13 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
     if (!(name in config)) await rm(path.join(folder, name));
   for (const [name, text] of Object.entries(units))
     await replaceFile(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
-  await systemctl(context, ['daemon-reload']);
+  await runSystemctl(context, ['daemon-reload']);
   // A failure with the previous configuration says nothing about this one.
   for (const unit of Object.keys(units))
-    if ((await readUnitState(context, unit)).hasFailed) await systemctl(context, ['reset-failed', unit]);
+    if ((await readUnitState(context, unit)).hasFailed) await runSystemctl(context, ['reset-failed', unit]);
   // A running follower loads code on demand, so it must not outlive the files of its version.
   const followers = [`${UNITS.follow}@*.service`, serviceName('follow')];
-  if (serviceName('follow') in units) await systemctl(context, ['try-restart', ...followers]);
+  if (serviceName('follow') in units) await runSystemctl(context, ['try-restart', ...followers]);
 }
 
 /** A unit that starts meanwhile, or a power cut, finds either the old or the new content. */
@@ -81,13 +81,13 @@ async function remove(context: HostContext): Promise<void> {
     rm(path.join(files.root, ...parts), { recursive: true, force: true });
   for (const unit of listUnitNames('member')) {
     const { isEnabled, isActive, hasFailed } = await readUnitState(context, unit);
-    if (isEnabled) await systemctl(context, ['disable', unit]);
-    if (isActive) await systemctl(context, ['stop', unit]);
-    else if (hasFailed) await systemctl(context, ['reset-failed', unit]);
+    if (isEnabled) await runSystemctl(context, ['disable', unit]);
+    if (isActive) await runSystemctl(context, ['stop', unit]);
+    else if (hasFailed) await runSystemctl(context, ['reset-failed', unit]);
     await removePath(UNIT_FOLDER, unit);
   }
-  await systemctl(context, ['daemon-reload']);
-  for (const name of listTasks('member').map(stateFolderName))
+  await runSystemctl(context, ['daemon-reload']);
+  for (const name of listTasks('member').map(getStateFolderName))
     for (const parent of UNIT_DATA_FOLDERS) await removePath(parent, name);
   for (const name of Object.keys(await readConfigFiles(context))) await removePath(CONFIG_FOLDER, name);
   // Other files there belong to further clusters or to the services, which still need the program.
@@ -97,11 +97,11 @@ async function remove(context: HostContext): Promise<void> {
 }
 
 async function startUnit(context: HostContext, unit: string): Promise<void> {
-  const since = `@${Math.floor(Date.now() / 1000)}`;
+  const sinceArgument = `@${Math.floor(Date.now() / 1000)}`;
   context.report.waitingFor(unit);
   const { ok, stderr } = await runOnHost('systemctl', ['start', unit], context.signal);
   if (ok) return;
-  const words = ['--unit', unit, '--since', since, '--lines', '12', '--output', 'cat', '--quiet'];
+  const words = ['--unit', unit, '--since', sinceArgument, '--lines', '12', '--output', 'cat', '--quiet'];
   const { stdout } = await runOnHost('journalctl', words, context.signal);
   throw new CliError('setup.host-failed', `${unit} failed:\n${stdout.trim() || stderr}`, {
     advice: `See \`journalctl -u ${unit}\`.`,
@@ -109,7 +109,7 @@ async function startUnit(context: HostContext, unit: string): Promise<void> {
 }
 
 async function readUnitState(context: HostContext, name: string): Promise<UnitState> {
-  const output = await systemctl(context, ['show', '--property=UnitFileState,ActiveState,SubState', name]);
+  const output = await runSystemctl(context, ['show', '--property=UnitFileState,ActiveState,SubState', name]);
   // A follower that keeps failing spends its time waiting for the next restart.
   const isRestarting = /^SubState=auto-restart/m.test(output);
   return {
@@ -134,7 +134,7 @@ function runProgram(
   return runOnHost('env', ['-i', ...variables, path.join(root, program), ...words], signal);
 }
 
-async function systemctl({ signal }: HostContext, words: readonly string[]): Promise<string> {
+async function runSystemctl({ signal }: HostContext, words: readonly string[]): Promise<string> {
   const { ok, stdout, stderr } = await runOnHost('systemctl', words, signal);
   if (ok) return stdout;
   throw new CliError('setup.host-failed', `systemctl ${words.join(' ')} failed: ${stderr}`);

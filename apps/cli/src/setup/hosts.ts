@@ -39,7 +39,7 @@ export async function withHosts<Result>(
   work: (hosts: readonly Host[], unreachable: UnreachableHosts) => Promise<Result>,
 ): Promise<Result> {
   const { options, environment, report, signal, waits, ask } = session;
-  const inspect = async ({ name, run }: Pick<Host, 'name' | 'run'>): Promise<Host> => {
+  const inspectHost = async ({ name, run }: Pick<Host, 'name' | 'run'>): Promise<Host> => {
     if (options.check !== true) await run.lock(describeOperator(environment));
     const installation = await run.inspectInstallation();
     const { files } = installation;
@@ -67,7 +67,7 @@ export async function withHosts<Result>(
       },
       async ({ hosts, unreachable }) => {
         if (unreachable.length > 0 && options.check !== true) throw unreachableError(unreachable);
-        return work(await runOnAll(session, hosts, inspect), unreachable);
+        return work(await runOnAll(session, hosts, inspectHost), unreachable);
       },
     );
   }
@@ -82,7 +82,7 @@ export async function withHosts<Result>(
     signal,
   });
   try {
-    return await work([await inspect({ name: hostname(), run })], []);
+    return await work([await inspectHost({ name: hostname(), run })], []);
   } finally {
     await run.unlock();
   }

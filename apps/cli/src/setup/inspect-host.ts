@@ -93,9 +93,11 @@ export async function inspectMember(
     throw new CliError('setup.unsupported-host', 'a recovery is under way', {
       advice: 'Finish or undo it first.',
     });
-  const configured = parseEnvironmentFile((await readConfigFiles(context))[CONFIG_FILES.variables] ?? '');
-  const variables = await listMissingVariables(context, member, configured);
-  const environment = { ...configured, ...variables };
+  const configuredVariables = parseEnvironmentFile(
+    (await readConfigFiles(context))[CONFIG_FILES.variables] ?? '',
+  );
+  const variables = await listMissingVariables(context, member, configuredVariables);
+  const environment = { ...configuredVariables, ...variables };
   const { values: options, sourceOf } = resolveOptions(
     etcdOptions,
     { getOptionValue: () => undefined },

@@ -38,10 +38,10 @@ export async function inspectProgram({ files }: HostContext): Promise<ProgramSta
   if (findProgramPath() !== PROGRAM) return 'current';
   if (!(await existsOnHost(files, PROGRAM))) return 'missing';
   for (const [name, source] of await listOwnProgramFiles()) {
-    const [ownIdentity, installed] = await Promise.all(
+    const [ownIdentity, installedIdentity] = await Promise.all(
       [source, path.join(files.root, FOLDER, 'lib', name)].map((file) => identifyFile(file).catch(() => '')),
     );
-    if (ownIdentity !== installed) return 'different';
+    if (ownIdentity !== installedIdentity) return 'different';
   }
   return 'current';
 }
@@ -79,7 +79,7 @@ async function copyProgram(folder: string): Promise<void> {
     string,
     string,
   ];
-  for (const leftover of [draft, oldLib]) await rm(leftover, { recursive: true, force: true });
+  for (const leftoverPath of [draft, oldLib]) await rm(leftoverPath, { recursive: true, force: true });
   await mkdir(draft, { recursive: true });
   await writeFile(path.join(draft, 'package.json'), '{ "type": "module" }\n');
   for (const [name, source] of await listOwnProgramFiles())
@@ -94,7 +94,7 @@ async function copyProgram(folder: string): Promise<void> {
   await rename(draft, lib);
   const launcher = path.join(folder, path.basename(PROGRAM));
   await writeFile(launcher, LAUNCHER);
-  for (const each of [folder, lib, launcher]) await chmod(each, 0o755);
+  for (const installedPath of [folder, lib, launcher]) await chmod(installedPath, 0o755);
   await rm(oldLib, { recursive: true, force: true });
 }
 

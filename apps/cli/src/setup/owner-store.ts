@@ -7,7 +7,7 @@ import {
   listClusters,
   type MasterBundle,
   openStore,
-  ownerRing,
+  createOwnerRing,
   readIdentityFile,
   requireHarmlessRules,
   requireNewestEpoch,
@@ -43,14 +43,14 @@ export interface StoreSurvey {
 /** Finds out what is at an address. It writes only the hidden object of the lock test. */
 export async function surveyStore(session: Session, address: string): Promise<StoreSurvey> {
   const { options, report, signal } = session;
-  const survey = async (storage: Storage): Promise<StoreSurvey> => {
+  const inspectStorage = async (storage: Storage): Promise<StoreSurvey> => {
     const store = await openStoreIfAny(session, storage);
     const bundle = store && (await openOwnerKey(session, store));
     const newOwners = store === undefined ? await planNewOwners(session) : [];
     (await requireHarmlessRules(storage, signal)).forEach(report.warn);
     const locks = await testLockEnforcement(storage, signal);
     requireRequestedLocksEnforced(storage, locks);
-    const clusters = store && bundle ? await listClusters(store, ownerRing(bundle)) : [];
+    const clusters = store && bundle ? await listClusters(store, createOwnerRing(bundle)) : [];
     return {
       bundle,
       newOwners,
@@ -63,7 +63,7 @@ export async function surveyStore(session: Session, address: string): Promise<St
     return await withStorage(
       address,
       { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS },
-      survey,
+      inspectStorage,
     );
   } catch (error) {
     // A folder is created together with the store, but a bucket is not.
@@ -90,15 +90,15 @@ export function withOwnerStore<Result>(
   return withStorage(address, storageOptions, async (storage) => {
     if (bundle !== undefined) return work(await openWithOptions(session, storage), bundle);
     await prepareEmptyLocation(storage, report);
-    const created = await createStoreForOwners(storage, newOwners, session);
-    return work(created.store, created.bundle);
+    const createdStore = await createStoreForOwners(storage, newOwners, session);
+    return work(createdStore.store, createdStore.bundle);
   });
 }
 
 /** The files of the owner key. Without a key option, that is `identity.txt` in the current folder. */
 function listOwnerKeyFiles({ options }: Session): GivenOwnerKeys {
-  const isGiven = options.identityFile.length + options.passphraseFile.length > 0;
-  return { ...options, identityFile: isGiven ? options.identityFile : [DEFAULT_KEY_FILE] };
+  const hasKeyOption = options.identityFile.length + options.passphraseFile.length > 0;
+  return { ...options, identityFile: hasKeyOption ? options.identityFile : [DEFAULT_KEY_FILE] };
 }
 
 function openWithOptions({ options, environment, report }: Session, storage: Storage): Promise<Store> {
@@ -144,12 +144,12 @@ async function planNewOwners(session: Session): Promise<NewOwner[]> {
     });
   }
   const { identityFile, passphraseFile } = listOwnerKeyFiles(session);
-  const existing = identityFile.filter((file) => isKeyCommandOutput(file) || existsSync(file));
+  const existingFiles = identityFile.filter((file) => isKeyCommandOutput(file) || existsSync(file));
   const recipient = [];
-  for (const file of existing) {
+  for (const file of existingFiles) {
     for (const identity of (await readIdentityFile(file)).identities)
       recipient.push(`${labelFromFileName(file)}=${await deriveRecipient(identity)}`);
   }
-  const generateIdentity = identityFile.filter((file) => !existing.includes(file));
+  const generateIdentity = identityFile.filter((file) => !existingFiles.includes(file));
   return planOwners({ recipient, passphraseFiles: passphraseFile, generateIdentity, classic: false }, report);
 }

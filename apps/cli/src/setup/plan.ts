@@ -7,7 +7,7 @@ import { CliError } from '../cli-error.ts';
 import { retentionOptions } from '../commands/setup.ts';
 import { CONFIG_FILES } from '../host/host-configuration.ts';
 import { type HostChannel, type HostRole } from '../host/host-settings.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';
 import { planChannels } from './channels.ts';
 import { type Host, requireNoForeignUnits, type Session } from './hosts.ts';
@@ -44,21 +44,21 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const { options } = session;
   const role = chooseRole(session, hosts);
   const members = role === 'member' ? await inspectMembers(session, hosts) : [];
-  const installed = hosts.find(({ settings }) => settings !== undefined)?.settings;
-  const retention = listRetentionArguments(session) ?? installed?.retention ?? DEFAULT_RETENTION;
+  const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
+  const retention = listRetentionArguments(session) ?? installedSettings?.retention ?? DEFAULT_RETENTION;
   const store = options.store ?? (hosts.some(isConfigured) ? undefined : await askForStore(session));
-  const withStore = { ...session, options: { ...options, store } };
-  const channels = await planChannels(session, installed?.channels);
+  const sessionWithStore = { ...session, options: { ...options, store } };
+  const channels = await planChannels(session, installedSettings?.channels);
 
-  const givenAddress = chooseAddress(withStore, hosts);
-  const survey = await surveyStore(withStore, givenAddress);
+  const givenAddress = chooseAddress(sessionWithStore, hosts);
+  const survey = await surveyStore(sessionWithStore, givenAddress);
   const lock = chooseLock(survey.locks, survey.requestedLock);
   const address =
     lock?.isInAddress === true
       ? withLock(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`)
       : givenAddress;
   const cluster = chooseCluster(session, role, hosts, address, survey);
-  const accesses = await planStoreAccess(withStore, address, hosts);
+  const accesses = await planStoreAccess(sessionWithStore, address, hosts);
   const canDelete = await testHostCredentials(session, address, accesses);
   if (role === 'retention' && canDelete === false) {
     throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
@@ -66,7 +66,7 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
         'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
     });
   }
-  const wasAllowed = survey.bundle !== undefined && installed?.mayDeleteFrom === survey.bundle.store;
+  const wasAllowed = survey.bundle !== undefined && installedSettings?.mayDeleteFrom === survey.bundle.store;
   return {
     role,
     hosts: hosts.map((host, index) => ({
@@ -102,13 +102,13 @@ function chooseInterval({ options }: Session, hosts: readonly Host[]): string | 
 
 function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
   const isRetention = options.retentionOnly ?? hosts.every(({ settings }) => settings?.role === 'retention');
-  const backsUp = hosts.find(
+  const backupHost = hosts.find(
     ({ files, settings }) => settings?.role === 'member' || files[CONFIG_FILES.writerKey],
   );
-  if (isRetention && backsUp !== undefined) {
+  if (isRetention && backupHost !== undefined) {
     throw new CliError(
       'setup.conflict',
-      `${backsUp.name} takes backups, so it cannot be the machine for retention`,
+      `${backupHost.name} takes backups, so it cannot be the machine for retention`,
       {
         advice: 'Run the command on a machine outside the cluster, or name one with --ssh.',
       },
@@ -122,11 +122,11 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
   const members = await runOnAll(session, hosts, ({ run }) =>
     run.inspectMember({ selector: session.options.member }),
   );
-  const strangers = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
-  if (strangers.length > 0) {
+  const otherClusterHosts = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
+  if (otherClusterHosts.length > 0) {
     throw new CliError(
       'setup.conflict',
-      `${hosts[0]!.name} and ${strangers[0]!.name} belong to different etcd clusters`,
+      `${hosts[0]!.name} and ${otherClusterHosts[0]!.name} belong to different etcd clusters`,
       {
         advice: 'Nothing was changed. Run the command once for each cluster.',
       },
@@ -140,7 +140,7 @@ function listRetentionArguments({ options }: Session): string[] | undefined {
   const words = names.flatMap((name) =>
     options[name] === undefined
       ? []
-      : [flagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
+      : [toFlagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
   );
   if (words.length === 0) return undefined;
   if (names.every((name) => !options[name]))

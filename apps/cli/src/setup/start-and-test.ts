@@ -16,7 +16,7 @@ import { DEFAULT_VARIABLES } from './host-files.ts';
 import { type Session } from './hosts.ts';
 import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
-import { listTasks, serviceName, triggerName } from './units.ts';
+import { listTasks, serviceName, getTriggerName } from './units.ts';
 
 /** Long enough for a host to take over from one that is lost. */
 const FOLLOWER_TIMEOUT_MS = 300_000;
@@ -37,7 +37,7 @@ export async function startAndTest(
 ): Promise<SetupCheck[]> {
   const { hosts, role } = plan;
   const checks: SetupCheck[] = [];
-  const test = async (
+  const runTestStep = async (
     name: SetupCheck['name'],
     activity: string,
     work: () => Promise<Outcome>,
@@ -53,25 +53,27 @@ export async function startAndTest(
   };
   const isBackedUp =
     cluster !== undefined &&
-    (await test('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
+    (await runTestStep('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
   // The first host starts alone, so that the others find its claim.
   const triggers = listTasks(role)
     .filter((task) => task !== 'status')
-    .map(triggerName);
+    .map(getTriggerName);
   await hosts[0]!.run.enableUnits(triggers);
   if (isBackedUp)
-    await test('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
-  await test('notify', 'sending a test notification', () => testNotifications(session, plan));
+    await runTestStep('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
+  await runTestStep('notify', 'sending a test notification', () => testNotifications(session, plan));
   await runOnAll(session, hosts.slice(1), ({ run }) => run.enableUnits(triggers));
   if (isBackedUp || role === 'retention')
-    await test('store', 'checking the store', () => testMaintenance(plan));
+    await runTestStep('store', 'checking the store', () => testMaintenance(plan));
   if (isBackedUp) {
-    await test('change log', 'waiting for continuous backup', () => testChangeLog(session, plan, cluster));
-    await test('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
+    await runTestStep('change log', 'waiting for continuous backup', () =>
+      testChangeLog(session, plan, cluster),
+    );
+    await runTestStep('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
   }
   // Earlier, monitoring would have reported that continuous backup has not begun.
   if (role === 'member')
-    await runOnAll(session, hosts, ({ run }) => run.enableUnits([triggerName('status')]));
+    await runOnAll(session, hosts, ({ run }) => run.enableUnits([getTriggerName('status')]));
   return [...checks, ...(await runOnAll(session, hosts, (host) => checkUnits(host, role)))];
 }
 
@@ -81,10 +83,10 @@ function findVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary | undef
 
 async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): Promise<Outcome> {
   const { name, run, program } = hosts[0]!;
-  const before = await findVerifiedSnapshot(cluster);
+  const earlierBackup = await findVerifiedSnapshot(cluster);
   await run.startUnit(serviceName('backup'));
   // The unit skips a backup if this hour has one, but new keys and credentials must be tested.
-  if ((await findVerifiedSnapshot(cluster))?.id === before?.id) {
+  if ((await findVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
     const { ok, stderr } = await run.runProgram({
       program: program.path,
       words: ['backup', '--require-proof', '--quiet'],
@@ -92,7 +94,7 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
     if (!ok) return { status: 'failed', detail: `${name}: ${stderr}` };
   }
   const snapshot = await findVerifiedSnapshot(cluster);
-  if (snapshot === undefined || snapshot.id === before?.id) {
+  if (snapshot === undefined || snapshot.id === earlierBackup?.id) {
     throw new CliError('setup.host-failed', `the backup of ${name} is not in this store`, {
       advice: `Look for another address in the drop-in files of \`systemctl cat ${serviceName('backup')}\`.`,
     });
@@ -172,7 +174,7 @@ function readStatus({ cluster, hosts }: Plan, { store, ring }: Cluster): Promise
 }
 
 function testChangeLog({ signal }: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
-  const probe = async (): Promise<Outcome | undefined> => {
+  const probeFollower = async (): Promise<Outcome | undefined> => {
     const { clusters, list } = await readStatus(plan, cluster);
     const { follower, revision } = clusters[0]?.changeLog ?? {};
     // A follower that was stopped names no time for its next segment.
@@ -185,7 +187,7 @@ function testChangeLog({ signal }: Session, plan: Plan, cluster: Cluster): Promi
     detail: 'continuous backup has stored nothing new',
     remedy: `See \`journalctl -u ${serviceName('follow')}\` on the hosts.`,
   });
-  return pollUntil(probe, { intervalMs: POLL_MS, timeoutMs: FOLLOWER_TIMEOUT_MS, onTimeout, signal });
+  return pollUntil(probeFollower, { intervalMs: POLL_MS, timeoutMs: FOLLOWER_TIMEOUT_MS, onTimeout, signal });
 }
 
 async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {

@@ -54,7 +54,7 @@ export async function planStoreAccess(
       "For other stores, name the file with the credentials in the store's address.",
     );
   }
-  const configured = hosts.filter(({ variables }) => {
+  const configuredHosts = hosts.filter(({ variables }) => {
     const store = variables['ETCD_KLOSET_STORE'];
     return store !== undefined && detectStorageKind(store) === kind;
   });
@@ -65,28 +65,28 @@ export async function planStoreAccess(
   if (credentials) credentials.warnings.forEach(report.warn);
 
   return hosts.map((host): StoreAccess => {
-    const model = configured.includes(host) ? host : configured[0];
+    const model = configuredHosts.includes(host) ? host : configuredHosts[0];
     const pickFromModel = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
       pickEntries(model?.[part] ?? {}, pattern);
-    const place = copiedFiles ?? {
+    const storeAccess = copiedFiles ?? {
       address: model!.variables['ETCD_KLOSET_STORE']!,
       files: pickFromModel('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
     };
-    const hostAddress = withLock(place.address, findParameter(address, 'lock'));
+    const hostAddress = withLock(storeAccess.address, findParameter(address, 'lock'));
     if (kind !== 's3') {
       const ownVariables =
         copiedFiles !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
       const variables = { ...pickFromModel('variables', AZURE_VARIABLE), ...ownVariables };
       return {
         address: hostAddress,
-        files: place.files,
+        files: storeAccess.files,
         variables,
         origin: copiedFiles ? 'this machine' : 'kept',
       };
     }
     const withCredentials = (text: string): Pick<StoreAccess, 'address' | 'files'> => ({
       address: hostAddress,
-      files: { ...place.files, [CONFIG_FILES.s3Credentials]: text },
+      files: { ...storeAccess.files, [CONFIG_FILES.s3Credentials]: text },
     });
     if (credentials) {
       requireLastingCredentials(parseCredentialsFile(credentials.text)?.sessionToken === undefined);
@@ -199,12 +199,12 @@ async function probeDeletion(
     const storage = await openStorageWithRetry(url, open, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
     await work(storage).finally(() => storage.close());
   };
-  const unlocked = withLock(folder, undefined);
+  const unlockedAddress = withLock(folder, undefined);
   try {
     // This object cannot be deleted, so every run uses the same name.
     if (findParameter(folder, 'lock') !== undefined)
       await withProbeFolder(folder, credentials, (storage) => storage.put('locked', content));
-    await withProbeFolder(unlocked, credentials, (storage) => storage.put('unlocked', content));
+    await withProbeFolder(unlockedAddress, credentials, (storage) => storage.put('unlocked', content));
   } catch (error) {
     if (!isKlosetError(error)) throw error;
     throw new CliError(
@@ -216,14 +216,16 @@ async function probeDeletion(
     );
   }
   try {
-    await withProbeFolder(unlocked, credentials, (storage) => storage.delete('unlocked'));
+    await withProbeFolder(unlockedAddress, credentials, (storage) => storage.delete('unlocked'));
     return true;
   } catch (error) {
     // A bucket's default retention hides whether the credentials could delete.
     if (isStorageError(error) && error.code === 'storage.locked') return undefined;
     if (!isStorageError(error) || error.code !== 'storage.denied') throw error;
     // This machine may not be allowed to delete either, and the object does no harm.
-    await withProbeFolder(unlocked, {}, (storage) => storage.delete('unlocked')).catch(() => undefined);
+    await withProbeFolder(unlockedAddress, {}, (storage) => storage.delete('unlocked')).catch(
+      () => undefined,
+    );
     return false;
   }
 }

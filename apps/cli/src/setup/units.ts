@@ -45,12 +45,12 @@ export function serviceName(task: Task): string {
 }
 
 /** systemd would take over /var/lib/etcd-backup, where many administrators keep their own snapshots. */
-export function stateFolderName(task: Task): string {
+export function getStateFolderName(task: Task): string {
   return `etcd-kloset-${task}`;
 }
 
 /** The unit that is enabled for a task. */
-export function triggerName(task: Task): string {
+export function getTriggerName(task: Task): string {
   return task === 'follow' ? serviceName(task) : `${UNITS[task]}.timer`;
 }
 
@@ -59,7 +59,7 @@ export function listTasks(role: HostRole): readonly Task[] {
 }
 
 export function listUnitNames(role: HostRole): string[] {
-  return [...new Set(TASKS[role].flatMap((task) => [triggerName(task), serviceName(task)]))];
+  return [...new Set(TASKS[role].flatMap((task) => [getTriggerName(task), serviceName(task)]))];
 }
 
 /** @returns the content of each unit file, by its name */
@@ -67,7 +67,7 @@ export function formatUnits(options: UnitOptions): Record<string, string> {
   const units: Record<string, string> = {};
   for (const task of TASKS[options.role]) {
     units[serviceName(task)] = formatService(task, options);
-    if (task !== 'follow') units[triggerName(task)] = formatTimer(task, options);
+    if (task !== 'follow') units[getTriggerName(task)] = formatTimer(task, options);
   }
   return units;
 }
@@ -76,7 +76,7 @@ function formatService(task: Task, { program, storeFolder }: UnitOptions): strin
   const folder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
   const sandbox = BACKUP_UNIT.slice(BACKUP_UNIT.indexOf('# The spool'))
     .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
-    .replaceAll('%N', stateFolderName(task))
+    .replaceAll('%N', getStateFolderName(task))
     .trimEnd();
   return [
     HEADER,
@@ -110,13 +110,13 @@ function formatFolderAccess(folder: string): string[] {
 }
 
 function formatTimer(task: Exclude<Task, 'follow'>, { position, memberCount }: UnitOptions): string {
-  const pad = (value: number): string => String(value).padStart(2, '0');
+  const padToTwoDigits = (value: number): string => String(value).padStart(2, '0');
   const calendars = {
     // The first host normally takes the snapshot, and the others find it in the store.
-    backup: `*:${pad(Math.floor((position * 30) / memberCount))}:10`,
+    backup: `*:${padToTwoDigits(Math.floor((position * 30) / memberCount))}:10`,
     // One host runs in each minute, so no two of them notify at once.
-    status: `*:${pad(position)}/${memberCount}:30`,
-    maintenance: `${pad(2 + position)}:40:00`,
+    status: `*:${padToTwoDigits(position)}/${memberCount}:30`,
+    maintenance: `${padToTwoDigits(2 + position)}:40:00`,
   };
   return [
     HEADER,

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { homeFolder } from '@etcd-kloset/storage';
+import { getHomeFolder } from '@etcd-kloset/storage';
 
 /** Options of commands that read records and tables. */
 export interface CacheOptions {
@@ -12,7 +12,7 @@ export interface CacheOptions {
  *
  * @returns undefined if the cache is turned off or the store is local
  */
-export function remoteCacheFolder(
+export function resolveRemoteCacheFolder(
   url: string,
   { cacheDir, cache }: CacheOptions,
   environment: Readonly<Record<string, string | undefined>>,
@@ -48,6 +48,6 @@ export function resolveXdgFolder(kind: keyof typeof KINDS, environment: Environm
   const { variable, inHome } = KINDS[kind];
   const folder = environment[variable];
   if (folder !== undefined && path.isAbsolute(folder)) return path.join(folder, 'etcd-kloset');
-  const home = homeFolder(environment);
-  return home === undefined ? undefined : path.join(home, inHome, 'etcd-kloset');
+  const homePath = getHomeFolder(environment);
+  return homePath === undefined ? undefined : path.join(homePath, inHome, 'etcd-kloset');
 }

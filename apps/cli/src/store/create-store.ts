@@ -63,9 +63,9 @@ export async function prepareEmptyLocation(
   storage: Storage,
   report: Pick<Report, 'note' | 'warn'>,
 ): Promise<void> {
-  const isThere =
+  const storeExists =
     (await storage.stat(STORE_FILE)) !== undefined || (await storage.folders(CLUSTERS_PREFIX)).length > 0;
-  if (isThere) {
+  if (storeExists) {
     throw new KlosetStoreError('store.exists', `there is a store in ${storage.url} already`, {
       advice: 'Use the existing store, or choose an empty location for the new one.',
     });
@@ -108,10 +108,12 @@ async function restrictFolderMode(
 ): Promise<void> {
   const { mode } = await stat(folder);
   if ((mode & 0o007) === 0) return;
-  const closed = mode & ((mode & 0o020) === 0 ? 0o7700 : 0o7770);
+  const restrictedMode = mode & ((mode & 0o020) === 0 ? 0o7700 : 0o7770);
   try {
-    await chmod(folder, closed);
-    note(`closed ${folder} to other users, because a store contains key files: mode ${closed.toString(8)}`);
+    await chmod(folder, restrictedMode);
+    note(
+      `closed ${folder} to other users, because a store contains key files: mode ${restrictedMode.toString(8)}`,
+    );
   } catch {
     warn(`every user of this machine can read the key files in ${folder}: its mode cannot be changed`);
   }

@@ -52,14 +52,14 @@ export function decryptValue(
     if (!(error instanceof KubernetesError)) throw error;
     const { code, message, context } = error;
     throw new KubernetesError(code, `${formatKey(latin1)} is not readable: ${message}`, {
-      advice: decryptionAdvice(error),
+      advice: formatDecryptionAdvice(error),
       context,
     });
   }
 }
 
 /** Returns the error's advice, and names `--encryption-config` if a configuration file could help. */
-export function decryptionAdvice({ advice = '', context }: KubernetesError): string {
+export function formatDecryptionAdvice({ advice = '', context }: KubernetesError): string {
   const isOfFile = ![undefined, 'kms'].includes(context['provider'] as string | undefined);
   return isOfFile ? `${advice} Use --encryption-config FILE.` : advice;
 }

@@ -21,7 +21,7 @@ export async function assignKeyRoles(
 ): Promise<ResolvedOptions<Options>> {
   const values: Record<string, unknown> = { ...resolvedOptions.values };
   const sources = new Map<string, Source>();
-  for (const { any, ...optionOf } of KEYS) {
+  for (const { any, ...optionByRole } of KEYS) {
     const source = resolvedOptions.sourceOf(any);
     const files = new Map<KeyRole, string[]>();
     for (const file of (values[any] ?? []) as readonly string[]) {
@@ -34,7 +34,7 @@ export async function assignKeyRoles(
       files.set(role, [...(files.get(role) ?? []), file]);
     }
     for (const [role, filesOfRole] of files) {
-      const option = optionOf[role];
+      const option = optionByRole[role];
       if (option === undefined || !(option in values)) {
         // A key from the environment, or one of several, may be meant for other commands.
         if (files.size > 1 || source !== 'command line') continue;
@@ -43,14 +43,14 @@ export async function assignKeyRoles(
           `${filesOfRole[0]} is a ${describeRole(role)} key, which cannot back up: give a writer key or the owner key.`,
         );
       }
-      const before = resolvedOptions.sourceOf(option);
-      if (before === 'command line' && source === 'environment') continue;
+      const previousSource = resolvedOptions.sourceOf(option);
+      if (previousSource === 'command line' && source === 'environment') continue;
       if (role !== 'owner' && filesOfRole.length > 1) {
         throw new UsageError(
           `Two ${describeRole(role)} keys are given, ${filesOfRole[0]} and ${filesOfRole[1]}: give only one.`,
         );
       }
-      const earlierFiles = before === source ? (values[option] as readonly string[]) : [];
+      const earlierFiles = previousSource === source ? (values[option] as readonly string[]) : [];
       values[option] = role === 'owner' ? [...earlierFiles, ...filesOfRole] : filesOfRole[0];
       sources.set(option, source);
     }

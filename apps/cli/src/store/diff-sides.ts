@@ -37,16 +37,16 @@ export async function withDiffSides(
   work: (sides: readonly OpenedSide[]) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const sides = await Promise.all(names.map(parseSide));
-  const [first, ...otherSides] = sides as [Side, ...Side[]];
+  const [firstSide, ...otherSides] = sides as [Side, ...Side[]];
   const { revision, store, time } = invocation.options;
-  if (revision !== undefined && first.revision !== undefined)
+  if (revision !== undefined && firstSide.revision !== undefined)
     throw new UsageError(`--revision and ${names[0]!} both specify a revision.`, 'Give one of them.');
-  if (time !== undefined && first.is !== 'snapshot')
+  if (time !== undefined && firstSide.is !== 'snapshot')
     throw new UsageError(
       `--time needs a snapshot in a store, but ${names[0]!} is not one.`,
       'Give `latest`, or the id of a snapshot.',
     );
-  const requestedSides = [{ ...first, revision: first.revision ?? revision, time }, ...otherSides];
+  const requestedSides = [{ ...firstSide, revision: firstSide.revision ?? revision, time }, ...otherSides];
   if (!sides.some(({ is }) => is === 'snapshot'))
     return openSides(invocation, requestedSides, undefined, work);
   if (store === undefined) {
@@ -78,13 +78,13 @@ async function openSides(
     );
   if (is === 'snapshot') {
     const { cluster } = invocation.options;
-    const at = await resolveRestorePoint(
+    const restorePoint = await resolveRestorePoint(
       store!,
       reference,
       { time: undefined, ...pointOptions, cluster },
       invocation,
     );
-    return viewNamedSnapshot(invocation, { ...store!, ...at }, (view, readWithThaw, snapshot) =>
+    return viewNamedSnapshot(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>
       openRemainingSides({ view, reading: readWithThaw, snapshot }),
     );
   }

@@ -65,10 +65,14 @@ async function findPresetConnection({
   const endpoint = member?.clientUrls[0];
   if (endpoint === undefined) return undefined;
   const tls = endpoint.startsWith('https:') ? member?.tls : undefined;
-  const locate = (file: string): string => resolveHostPath(files, file).here;
+  const toHostPath = (file: string): string => resolveHostPath(files, file).here;
   return {
     endpoints: [endpoint],
-    tls: tls && { caFile: locate(tls.caFile), certFile: locate(tls.certFile), keyFile: locate(tls.keyFile) },
+    tls: tls && {
+      caFile: toHostPath(tls.caFile),
+      certFile: toHostPath(tls.certFile),
+      keyFile: toHostPath(tls.keyFile),
+    },
   };
 }
 
@@ -93,9 +97,14 @@ function checkEtcdctlVariables(
   sourceOf: (name: keyof typeof etcdOptions) => Source,
   { warn }: Pick<Report, 'warn'>,
 ): void {
-  const supported = Object.values(etcdOptions).flatMap(({ alsoEnv }) => alsoEnv);
+  const supportedVariables = Object.values(etcdOptions).flatMap(({ alsoEnv }) => alsoEnv);
   for (const [name, value = ''] of Object.entries(environment)) {
-    if (!name.startsWith('ETCDCTL_') || value === '' || supported.includes(name) || IRRELEVANT.test(name))
+    if (
+      !name.startsWith('ETCDCTL_') ||
+      value === '' ||
+      supportedVariables.includes(name) ||
+      IRRELEVANT.test(name)
+    )
       continue;
     if (name === 'ETCDCTL_DISCOVERY_SRV' && sourceOf('endpoints') === 'default') {
       throw new UsageError(
@@ -120,11 +129,11 @@ function resolveTls(options: EtcdOptions): EtcdTls | undefined {
       'A client certificate needs both --cert and --key.',
     );
   }
-  const isMeant =
+  const isTlsRequested =
     [cacert, cert, tlsServerName].some((each) => each !== undefined) ||
     insecureSkipTlsVerify === true ||
     insecureTransport === false;
-  if (!isMeant) return undefined;
+  if (!isTlsRequested) return undefined;
   return {
     caFile: cacert,
     certFile: cert,
@@ -160,8 +169,9 @@ async function resolveAuth(
     { from: sourceOf('passwordFile'), read: readFromFile },
   ].filter(({ read }) => read !== undefined);
   const commandLineSources = passwordSources.filter(({ from }) => from === 'command line');
-  const [way, ...otherSources] = commandLineSources.length > 0 ? commandLineSources : passwordSources;
-  if (way === undefined) {
+  const [passwordSource, ...otherSources] =
+    commandLineSources.length > 0 ? commandLineSources : passwordSources;
+  if (passwordSource === undefined) {
     throw new UsageError(
       `There is no password for the user ${JSON.stringify(user)}.`,
       'Give --password-file, or set ETCD_KLOSET_PASSWORD or ETCDCTL_PASSWORD.',
@@ -171,8 +181,13 @@ async function resolveAuth(
     throw new UsageError('The password is given in more than one way.', 'Give it once.');
   // A pipe or a terminal cannot be read a second time.
   const isInFile =
-    way.read === readFromFile && statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;
-  return { user, password: await way.read!(), rereadPassword: isInFile ? readFromFile : undefined };
+    passwordSource.read === readFromFile &&
+    statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;
+  return {
+    user,
+    password: await passwordSource.read!(),
+    rereadPassword: isInFile ? readFromFile : undefined,
+  };
 }
 
 export async function readPassword(file: string, report: Pick<Report, 'warn'>): Promise<string> {

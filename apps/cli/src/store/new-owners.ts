@@ -49,7 +49,7 @@ export interface CreatedOwner {
   readonly postQuantum: boolean;
 }
 
-export function ownerDocument({ keyFile, label, kind, recipient, file, postQuantum }: CreatedOwner) {
+export function toOwnerDocument({ keyFile, label, kind, recipient, file, postQuantum }: CreatedOwner) {
   return {
     name: keyFile.name,
     label,
@@ -124,21 +124,21 @@ export async function createOwner(
 export function notPostQuantumWarning(
   owners: readonly Pick<CreatedOwner, 'label' | 'postQuantum'>[],
 ): string | undefined {
-  const classic = owners.filter(({ postQuantum }) => !postQuantum).map(({ label }) => label);
-  if (classic.length === 0) return undefined;
+  const classicalOwnerLabels = owners.filter(({ postQuantum }) => !postQuantum).map(({ label }) => label);
+  if (classicalOwnerLabels.length === 0) return undefined;
   return (
-    `the key of ${classic.join(', ')} is classic (X25519): an attacker who copies the store today could decrypt it with a future ` +
+    `the key of ${classicalOwnerLabels.join(', ')} is classic (X25519): an attacker who copies the store today could decrypt it with a future ` +
     'quantum computer, whatever keys the other owners have. Recipients that start with age1pq1 are post-quantum'
   );
 }
 
 async function parseRecipient(argument: string): Promise<NewOwner> {
   const text = argument.trim();
-  const at = text.indexOf('=');
-  const recipient = text.slice(at + 1);
+  const separatorIndex = text.indexOf('=');
+  const recipient = text.slice(separatorIndex + 1);
   await checkRecipient(recipient);
   // All recipients start alike, so the label uses the last characters.
-  const label = at < 0 ? `recipient-${recipient.slice(-6)}` : text.slice(0, at);
+  const label = separatorIndex < 0 ? `recipient-${recipient.slice(-6)}` : text.slice(0, separatorIndex);
   keyFileName(label, new Uint8Array(0));
   return { kind: 'recipient', label, recipient };
 }

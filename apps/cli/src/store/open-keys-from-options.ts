@@ -2,7 +2,7 @@ import path from 'node:path';
 import {
   openCredentialFile,
   openOwnerKeys,
-  ownerRing,
+  createOwnerRing,
   readKeyFiles,
   readOwnerSecrets as readOwnerFiles,
   type KeyRing,
@@ -137,7 +137,7 @@ export async function openGivenKeyIfAny(
       return ring;
     }
     case 'owner':
-      return ownerRing(await openOwnerBundle(store, keyContext, keyPurpose === 'read'));
+      return createOwnerRing(await openOwnerBundle(store, keyContext, keyPurpose === 'read'));
     case undefined:
       return undefined;
   }
@@ -197,7 +197,7 @@ export async function readOwnerSecrets({
  * Returns the `--store` arguments for a suggested command. A folder becomes absolute, so that the command
  * works from anywhere.
  */
-export function storeArguments(store: string | undefined): string[] {
+export function buildStoreArguments(store: string | undefined): string[] {
   const isFolder = store !== undefined && !/^[a-z][a-z0-9+.-]+:/i.test(store);
   return ['--store', isFolder ? path.resolve(store) : (store ?? 'STORE')];
 }
@@ -207,7 +207,7 @@ type OwnerKeyOptions = Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> &
 };
 
 /** Returns the owner key arguments for a suggested command, with absolute paths. */
-export function ownerKeyArguments(options: OwnerKeyOptions): string[] {
+export function buildOwnerKeyArguments(options: OwnerKeyOptions): string[] {
   const { keyFile, keyCommand, passphraseFile } = listOwnerKeyOptions(options);
   return [
     ...keyFile.flatMap((file) => ['--key-file', file]),
@@ -220,7 +220,7 @@ export function ownerKeyArguments(options: OwnerKeyOptions): string[] {
 export function listStoreOptions(
   options: OwnerKeyOptions & { readonly store: string | undefined },
 ): ReturnType<typeof listOwnerKeyOptions> & { store: string } {
-  return { store: storeArguments(options.store)[1]!, ...listOwnerKeyOptions(options) };
+  return { store: buildStoreArguments(options.store)[1]!, ...listOwnerKeyOptions(options) };
 }
 
 function listOwnerKeyOptions({ identityFile, keyCommand, passphraseFile }: OwnerKeyOptions): {

@@ -70,9 +70,9 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
   requireStoreId(store, storeId);
   const ifYours = `If you trust this store, run the command again and add ${storeIdOption} ${id}`;
   const knownStores = openKnownStores(environment);
-  const before = await knownStores.at(storage.url);
-  if (storeId === undefined && before.length > 0 && !before.includes(id)) {
-    const sentence = `the store in ${storage.url} has changed: its id is ${id}, and was ${before.at(-1)!}`;
+  const knownIds = await knownStores.at(storage.url);
+  if (storeId === undefined && knownIds.length > 0 && !knownIds.includes(id)) {
+    const sentence = `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`;
     if (!isReadOnlyCommand) {
       throw new CliError('store.changed', sentence, {
         advice: `Unless this is another store of yours, such as on another disk, it has been replaced and its contents may be forged. ${ifYours}`,
@@ -82,7 +82,7 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
     report.warnLoudly([sentence, MAY_BE_FORGED, ifYours]);
     return;
   }
-  if (storeId === undefined && before.length === 0 && named.length > 0 && !named.includes(id)) {
+  if (storeId === undefined && knownIds.length === 0 && named.length > 0 && !named.includes(id)) {
     report.warnLoudly([
       `the identity file was created for the store ${named.join(', ')}, but the store in ${storage.url} is ${id}`,
       MAY_BE_FORGED,
@@ -105,7 +105,7 @@ export async function rememberStore(
 }
 
 /** Advice that is printed whenever an owner key is created. */
-export function storeIdAdvice({ id }: Store): string {
+export function formatStoreIdAdvice({ id }: Store): string {
   return `Keep the store's location and id together with the key. With --store-id ${id}, any other store is rejected.`;
 }
 
@@ -134,10 +134,10 @@ export function openKnownStores(environment: Environment): KnownStores {
   const findIdsAtAddress = async (address: string): Promise<readonly string[]> => {
     if (file === undefined) return [];
     const text = await readFile(file, 'utf8').catch(() => '');
-    const place = normalizeLocation(address, environment);
+    const location = normalizeLocation(address, environment);
     return text.split(/\r?\n/).flatMap((line) => {
-      const [, id, where] = /^([0-9a-f]{32}) (.*)$/.exec(line) ?? [];
-      return id !== undefined && where === place ? [id] : [];
+      const [, id, recordedLocation] = /^([0-9a-f]{32}) (.*)$/.exec(line) ?? [];
+      return id !== undefined && recordedLocation === location ? [id] : [];
     });
   };
   return {
@@ -173,12 +173,12 @@ async function createFileWithOwner(file: string, owner: Owner): Promise<void> {
 function normalizeLocation(address: string, environment: Environment): string {
   if (!address.startsWith('s3:')) return address;
   const { searchParams } = new URL(address);
-  const place = new URL(address.replace(/\?.*/, ''));
+  const parsedUrl = new URL(address.replace(/\?.*/, ''));
   // The AWS SDK reads the endpoint from these variables.
   const defaultEndpoint = environment['AWS_ENDPOINT_URL_S3'] ?? environment['AWS_ENDPOINT_URL'];
   for (const name of LOCATION_PARAMETERS) {
     const parameterValue = searchParams.get(name) ?? (name === 'endpoint' ? defaultEndpoint : undefined);
-    if (parameterValue !== undefined) place.searchParams.set(name, parameterValue);
+    if (parameterValue !== undefined) parsedUrl.searchParams.set(name, parameterValue);
   }
-  return place.href;
+  return parsedUrl.href;
 }

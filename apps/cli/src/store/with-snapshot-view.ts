@@ -1,6 +1,6 @@
 import { type KeyView, viewSnapshot } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { chunksOfSnapshot, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
+import { listSnapshotChunks, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
 import { type Cluster, type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
@@ -43,18 +43,27 @@ export async function withSnapshotView(
   work: ViewHandler,
 ): Promise<ExitCode> {
   // Only `diff` accepts SNAPSHOT@REVISION, because it takes two snapshots.
-  const [, name, at] = /^(.+)@(\d+)$/.exec(reference) ?? [];
+  const [, name, revisionText] = /^(.+)@(\d+)$/.exec(reference) ?? [];
   if (name !== undefined)
-    throw new UsageError(`${reference} is not a snapshot.`, `Give ${name} and --revision ${at!}.`);
+    throw new UsageError(`${reference} is not a snapshot.`, `Give ${name} and --revision ${revisionText!}.`);
   return catchColdStorageExit(() =>
     withStore(invocation, 'decrypt', async (store, ring) => {
-      const at = await resolveRestorePoint({ store, ring }, reference, invocation.options, invocation);
+      const restorePoint = await resolveRestorePoint(
+        { store, ring },
+        reference,
+        invocation.options,
+        invocation,
+      );
       const { options, report, signal } = invocation;
-      return viewNamedSnapshot(invocation, { store, ring, ...at }, async (view, readWithThaw, snapshot) => {
-        if ((options.time ?? options.revision) === undefined)
-          await warnAboutNewerChanges(snapshot, { report, signal });
-        return work(view, readWithThaw, snapshot);
-      });
+      return viewNamedSnapshot(
+        invocation,
+        { store, ring, ...restorePoint },
+        async (view, readWithThaw, snapshot) => {
+          if ((options.time ?? options.revision) === undefined)
+            await warnAboutNewerChanges(snapshot, { report, signal });
+          return work(view, readWithThaw, snapshot);
+        },
+      );
     }),
   );
 }
@@ -85,7 +94,7 @@ export async function viewNamedSnapshot(
     subject: `reading snapshot ${id} of ${cluster}`,
   });
   const view = await readWithThaw(
-    () => chunksOfSnapshot(snapshot, { database: true, attachments: false }),
+    () => listSnapshotChunks(snapshot, { database: true, attachments: false }),
     () => viewSnapshot(snapshot, { revision, signal }),
   );
   try {

@@ -43,13 +43,13 @@ export async function withStoragePromise<T>(
     },
   };
   const storageEnd = new AbortController();
-  const opening = openStorageWithRetry(url, { create, signal: storageEnd.signal }, policy);
-  opening.catch(() => undefined);
+  const storagePromise = openStorageWithRetry(url, { create, signal: storageEnd.signal }, policy);
+  storagePromise.catch(() => undefined);
   try {
-    return await work(opening);
+    return await work(storagePromise);
   } finally {
     storageEnd.abort();
-    const storage = await opening.catch(() => undefined);
+    const storage = await storagePromise.catch(() => undefined);
     const endpointOverride = storage && describeEndpointOverride(storage);
     if (endpointOverride !== undefined) report.note(endpointOverride);
     await storage?.close();
@@ -71,18 +71,18 @@ export type ServerDocument = {
 } | null;
 
 /** Call this after the store was used, because the server's capabilities are unknown before. */
-export function serverCapabilitiesDocument({ server }: Pick<Storage, 'server'>): ServerDocument {
+export function toServerCapabilitiesDocument({ server }: Pick<Storage, 'server'>): ServerDocument {
   if (server === undefined) return null;
   const { endpoint, comparesBy } = server;
   return { endpoint: endpoint ?? null, comparesBy: comparesBy ?? null };
 }
 
 export function formatServerCapabilities({ endpoint, comparesBy }: NonNullable<ServerDocument>): string {
-  const compares = {
+  const checksumDescription = {
     'sha-256': 'verifies uploads with SHA-256',
     md5: "verifies uploads with MD5; downloads are verified against the store's digests",
   };
-  const words = [endpoint, comparesBy && compares[comparesBy]].filter(
+  const words = [endpoint, comparesBy && checksumDescription[comparesBy]].filter(
     (word) => word !== null && word !== undefined,
   );
   return words.join('; ');

@@ -10,7 +10,7 @@ import {
 import { type Storage } from '@etcd-kloset/storage';
 import { type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
-import { resolveCacheFolder, remoteCacheFolder, type CacheOptions } from './cache-folder.ts';
+import { resolveCacheFolder, resolveRemoteCacheFolder, type CacheOptions } from './cache-folder.ts';
 import { buildStoreOpeningOptions, rememberStore, requireStoreId } from './store-identity.ts';
 import {
   chooseKey,
@@ -42,7 +42,7 @@ export async function withStore<T>(
   work: (store: Store, ring: KeyRing) => Promise<T>,
 ): Promise<T> {
   const { options, sourceOf, environment, report, signal } = invocation;
-  return withStorage(options.store, storageOptions(invocation), async (storage) => {
+  return withStorage(options.store, buildStorageOptions(invocation), async (storage) => {
     const onRecovered = keyPurpose === 'backup' ? undefined : warnOncePerRecoveredObject(report);
     const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
     const keyFiles = prefetchKeyFiles(storage, keyPurpose, keyContext, onRecovered);
@@ -66,7 +66,7 @@ export async function withOpeningStore<T>(
   if (chooseKey(options, sourceOf, 'backup') !== 'writer') return withStore(invocation, 'backup', work);
   const file = options.writerKeyFile!;
   const ring = await readCredentialRing(file, 'writer', report.warn);
-  return withStoragePromise(options.store, storageOptions(invocation), (opening) => {
+  return withStoragePromise(options.store, buildStorageOptions(invocation), (opening) => {
     const store = opening.then(async (storage) => {
       const openedStore = await openStoreWithCache(storage, invocation);
       requireStoreId(openedStore, options.storeId);
@@ -80,7 +80,7 @@ export async function withOpeningStore<T>(
   });
 }
 
-function storageOptions({ options, report, signal }: StoreInvocation): StorageOptions {
+function buildStorageOptions({ options, report, signal }: StoreInvocation): StorageOptions {
   return { report, signal, retryTimeoutMs: options.retryTimeout };
 }
 
@@ -90,7 +90,7 @@ function openStoreWithCache(
   onRecovered?: Store['onRecovered'],
 ): Promise<Store> {
   const folder = resolveCacheFolder(options, environment);
-  const isBesideStore = remoteCacheFolder(storage.url, options, environment) === undefined;
+  const isBesideStore = resolveRemoteCacheFolder(storage.url, options, environment) === undefined;
   // A local store works equally well without a cache, so cache failures are not reported.
   const warn = isBesideStore ? () => undefined : report.warn;
   return openStore(storage, {

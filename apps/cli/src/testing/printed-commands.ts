@@ -5,7 +5,7 @@ import { requireValidDestinationOptions } from '../actions/restore-option-confli
 import { allCommands, commandGroups } from '../commands/all-commands.ts';
 import { type CommandDefinition } from '../commands/command.ts';
 import { type Options } from '../options/option.ts';
-import { booleanFlags, normalizeBooleanFlags, resolveOptions } from '../options/resolve-options.ts';
+import { listBooleanFlags, normalizeBooleanFlags, resolveOptions } from '../options/resolve-options.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from '../program.ts';
 import { requireCompatibleOptions } from '../actions/recover-option-conflicts.ts';
 
@@ -120,7 +120,7 @@ async function parseCommand(
   const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
   const program = buildProgram(check, output, words);
   try {
-    await program.parseAsync(normalizeBooleanFlags(words, booleanFlags(allCommands)), { from: 'user' });
+    await program.parseAsync(normalizeBooleanFlags(words, listBooleanFlags(allCommands)), { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     const isIncomplete = /missingArgument/i.test(error.code);

@@ -3,7 +3,7 @@ import { decodeText } from '@etcd-kloset/errors';
 import {
   estimateThaw,
   isThawComplete,
-  defaultPriceList,
+  getDefaultPriceList,
   parsePriceList,
   type PriceList,
   thaw,
@@ -19,7 +19,7 @@ import { plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROGRAM } from '../version.ts';
-import { type PlannedThaw, thawDocument, formatThawPlan } from './thaw-text.ts';
+import { type PlannedThaw, toThawDocument, formatThawPlan } from './thaw-text.ts';
 
 /** Objects must first be retrieved from cold storage. */
 const FROZEN_EXIT: ExitCode = 4;
@@ -73,61 +73,70 @@ export async function thawIfNeeded(
   const printResult = (result: PlannedThaw): void => {
     // --json: with --thaw-plan, or if chunks are in cold storage
     report.answer(
-      { ...request.document, thaw: thawDocument(result) },
+      { ...request.document, thaw: toThawDocument(result) },
       () => `${request.subject} ${formatThawPlan(result)}`,
     );
   };
 
-  const before = await request.plan();
+  const initialPlan = await request.plan();
   if (options.thawPlan === true) {
     printResult(
-      buildPlanResult(before, isThawComplete(before) ? {} : { next: buildRerunCommand(invocation, before) }),
+      buildPlanResult(
+        initialPlan,
+        isThawComplete(initialPlan) ? {} : { next: buildRerunCommand(invocation, initialPlan) },
+      ),
     );
     return 0;
   }
-  if (isThawComplete(before)) return undefined;
+  if (isThawComplete(initialPlan)) return undefined;
   if (options.thaw === undefined) {
-    const { isBlocked, warnings } = assessColdStorage(before);
+    const { isBlocked, warnings } = assessColdStorage(initialPlan);
     if (!isBlocked) {
       for (const warning of warnings) report.warn(`${warning}; --thaw standard extends them`);
       return undefined;
     }
-    printResult(buildPlanResult(before, { next: buildRerunCommand(invocation, before) }));
+    printResult(buildPlanResult(initialPlan, { next: buildRerunCommand(invocation, initialPlan) }));
     return FROZEN_EXIT;
   }
   const parameters: ThawParameters = { tier: options.thaw, days };
-  const worthwhile = request.inParts === true ? { ...before, absent: [] } : before;
-  const thawResult = await thaw(storage, worthwhile, parameters, { signal });
+  const retrievalPlan = request.inParts === true ? { ...initialPlan, absent: [] } : initialPlan;
+  const thawResult = await thaw(storage, retrievalPlan, parameters, { signal });
   if (thawResult.asked + thawResult.readable > 0) {
-    const stay = storage.cold?.staysThawed === true ? 'permanently' : `for ${plural(days, 'day')}`;
-    report.note(`requested retrieval of ${plural(thawResult.asked, 'chunk')}, ${options.thaw}, ${stay}`);
+    const durationPhrase = storage.cold?.staysThawed === true ? 'permanently' : `for ${plural(days, 'day')}`;
+    report.note(
+      `requested retrieval of ${plural(thawResult.asked, 'chunk')}, ${options.thaw}, ${durationPhrase}`,
+    );
   }
-  const after = await request.plan();
-  if (isThawComplete(after)) return undefined;
+  const updatedPlan = await request.plan();
+  if (isThawComplete(updatedPlan)) return undefined;
   if (options.thawWait !== true) {
-    printResult(buildPlanResult(after, { asked: thawResult, next: buildRerunCommand(invocation, after) }));
+    printResult(
+      buildPlanResult(updatedPlan, { asked: thawResult, next: buildRerunCommand(invocation, updatedPlan) }),
+    );
     return FROZEN_EXIT;
   }
   report.note(
-    `waiting for the retrieval of ${plural(after.thawing.objects + after.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
+    `waiting for the retrieval of ${plural(updatedPlan.thawing.objects + updatedPlan.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
   );
-  await waitUntilThawed(storage, after, parameters, { signal, progress: report.progress });
+  await waitUntilThawed(storage, updatedPlan, parameters, { signal, progress: report.progress });
   return undefined;
 }
 
 function requireValidThawOptions({ options, sourceOf }: ThawInvocation): void {
   if (options.thaw !== undefined) return;
-  const stray = (['thawDays', 'thawWait'] as const).find((name) => sourceOf(name) === 'command line');
-  if (stray !== undefined && options.thawPlan !== true) {
+  const strayOption = (['thawDays', 'thawWait'] as const).find((name) => sourceOf(name) === 'command line');
+  if (strayOption !== undefined && options.thawPlan !== true) {
     throw new UsageError(
-      `--${stray === 'thawDays' ? 'thaw-days' : 'thaw-wait'} needs --thaw.`,
+      `--${strayOption === 'thawDays' ? 'thaw-days' : 'thaw-wait'} needs --thaw.`,
       'Give --thaw TIER as well.',
     );
   }
 }
 
 async function loadPrices(file: string | undefined, url: string): Promise<PriceList | undefined> {
-  return file === undefined ? defaultPriceList(url) : parsePriceList(decodeText(await readFile(file)) ?? '');
+  return file === undefined
+    ? getDefaultPriceList(url)
+    : parsePriceList(decodeText(await readFile(file)) ?? '');
 }
 
 /**

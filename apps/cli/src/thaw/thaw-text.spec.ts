@@ -1,5 +1,5 @@
 import { AWS_LIST, type ColdChunk, estimateThaw, type ThawPlan } from '@etcd-kloset/restore';
-import { thawDocument, formatThawPlan, formatRetrievalTime } from './thaw-text.ts';
+import { toThawDocument, formatThawPlan, formatRetrievalTime } from './thaw-text.ts';
 
 const GB = 2 ** 30;
 const chunk = (storageClass: string, state: ColdChunk['state'], size: number): ColdChunk => ({
@@ -55,7 +55,7 @@ describe('the retrieval plan', () => {
   });
 
   it('is complete in JSON', () => {
-    const document = thawDocument(planned);
+    const document = toThawDocument(planned);
     expect(document).toMatchObject({ ready: false, days: 3, asked: null, next: planned.next });
     expect(document.tiers[1]).toMatchObject({
       tier: 'standard',

@@ -40,7 +40,7 @@ export interface PlannedThaw {
   readonly next: string | undefined;
 }
 
-export function thawDocument({ plan, ready, estimates, asked, next }: PlannedThaw): ThawDocument {
+export function toThawDocument({ plan, ready, estimates, asked, next }: PlannedThaw): ThawDocument {
   const { hot, frozen, thawing, thawed, absent } = plan;
   return {
     ready,

@@ -7,7 +7,7 @@ import {
   formatKey,
   type KeyView,
   formatLeaseId,
-  leaseTtl,
+  getLeaseTtl,
   type WriteBackPlan,
   type WriteOutcome,
 } from '@etcd-kloset/inspect';
@@ -51,10 +51,12 @@ export function formatPreview(facts: WriteBackContext): string {
   const { then, now, summary, plan, objects, endpoints } = facts;
   const { writes, left, skippedLeased, same, changed } = plan;
   // Destructive changes are listed first.
-  const byChange = (['delete', 'overwrite', 'make'] as const).map(
+  const writesByChange = (['delete', 'overwrite', 'make'] as const).map(
     (change) => [change, writes.filter((pair) => classifyChange(pair) === change)] as const,
   );
-  const [deleted, overwritten, createdCount] = byChange.map(([, pairs]) => formatCount(pairs.length));
+  const [deletedCount, overwrittenCount, createdCount] = writesByChange.map(([, pairs]) =>
+    formatCount(pairs.length),
+  );
   const total = writes.length + changed.length + left.length + skippedLeased.length;
   return [
     formatFields([
@@ -77,23 +79,26 @@ export function formatPreview(facts: WriteBackContext): string {
               { title: 'SIZE IN SNAPSHOT', right: true },
               { title: 'LEASE IN SNAPSHOT' },
             ],
-            [...byChange, ['skip', skippedLeased] as const, ['skip', [...changed, ...left]] as const].flatMap(
-              ([action, pairs]) =>
-                formatKeyRows(
-                  action === 'make' ? 'create' : action,
-                  pairs,
-                  total > MAX_LINES ? FIRST_LINES : MAX_LINES,
-                ),
+            [
+              ...writesByChange,
+              ['skip', skippedLeased] as const,
+              ['skip', [...changed, ...left]] as const,
+            ].flatMap(([action, pairs]) =>
+              formatKeyRows(
+                action === 'make' ? 'create' : action,
+                pairs,
+                total > MAX_LINES ? FIRST_LINES : MAX_LINES,
+              ),
             ),
           ),
         ]),
     ...(total > MAX_LINES ? ['--dry-run --json lists all of them'] : []),
-    `${createdCount} to create, ${overwritten} to overwrite, ${deleted} to delete; ${plural(same, 'key')} unchanged`,
+    `${createdCount} to create, ${overwrittenCount} to overwrite, ${deletedCount} to delete; ${plural(same, 'key')} unchanged`,
     ...formatTotalSize(writes),
     ...formatChangedByOthers(changed),
     ...formatSkipped(left),
     ...formatSkippedLeased(skippedLeased),
-    ...leaseNotes(facts),
+    ...listLeaseNotes(facts),
     ...formatKeptLeases(writes),
     ...(objects.length === 0
       ? []
@@ -135,11 +140,13 @@ function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: numbe
 
 function formatSkipped(skippedPairs: readonly KeyPair[]): string[] {
   const newerKeyCount = skippedPairs.filter(({ then }) => then === undefined).length;
-  const changed = skippedPairs.length - newerKeyCount;
+  const changedCount = skippedPairs.length - newerKeyCount;
   return [
-    ...(changed === 0
+    ...(changedCount === 0
       ? []
-      : [`${plural(changed, 'key')} with a different value than in the snapshot: --overwrite writes them`]),
+      : [
+          `${plural(changedCount, 'key')} with a different value than in the snapshot: --overwrite writes them`,
+        ]),
     ...(newerKeyCount === 0
       ? []
       : [`${plural(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
@@ -161,19 +168,19 @@ function formatKeptLeases(writes: readonly KeyPair[]): string[] {
   );
 }
 
-function leaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
-  const leased = writes.filter(({ then, now }) => (then?.lease ?? 0n) !== 0n && now === undefined);
-  if (leased.length === 0) return [];
+function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
+  const leasedWrites = writes.filter(({ then, now }) => (then?.lease ?? 0n) !== 0n && now === undefined);
+  if (leasedWrites.length === 0) return [];
   if (leases === undefined) {
     return [
-      `${plural(leased.length, 'key')} had a lease and will be written without one: etcd never deletes such a key`,
+      `${plural(leasedWrites.length, 'key')} had a lease and will be written without one: etcd never deletes such a key`,
     ];
   }
-  const ttls = leased.map(({ then }) => leaseTtl(then!.lease, leases));
+  const ttls = leasedWrites.map(({ then }) => getLeaseTtl(then!.lease, leases));
   const [minTtl, maxTtl] = [ttls.reduce((a, b) => Math.min(a, b)), ttls.reduce((a, b) => Math.max(a, b))];
   const seconds = minTtl === maxTtl ? `${minTtl}` : `${minTtl} to ${maxTtl}`;
   return [
-    `${plural(leased.length, 'key')} had a lease, which will be restored. If the lease has expired, it is recreated for ${seconds} seconds; unless a client renews it, etcd then deletes the key`,
+    `${plural(leasedWrites.length, 'key')} had a lease, which will be restored. If the lease has expired, it is recreated for ${seconds} seconds; unless a client renews it, etcd then deletes the key`,
   ];
 }
 
@@ -185,14 +192,14 @@ export function formatOutcome(
   const filterByOutcome = (requiredOutcome: WriteOutcome): KeyPair[] =>
     [...outcomes].filter(([, outcome]) => outcome === requiredOutcome).map(([pair]) => pair);
   const [writtenPairs, tooLarge] = [filterByOutcome('written'), filterByOutcome('too large')];
-  const changed = [...plan.changed, ...filterByOutcome('changed')];
-  const count = (change: Change): string =>
+  const changedKeys = [...plan.changed, ...filterByOutcome('changed')];
+  const formatChangeCount = (change: Change): string =>
     formatCount(writtenPairs.filter((pair) => classifyChange(pair) === change).length);
   return [
-    `${plural(writtenPairs.length, 'key')} written into the cluster ${now.clusterId}: ${count('make')} created, ${count('overwrite')} overwritten, ${count('delete')} deleted`,
+    `${plural(writtenPairs.length, 'key')} written into the cluster ${now.clusterId}: ${formatChangeCount('make')} created, ${formatChangeCount('overwrite')} overwritten, ${formatChangeCount('delete')} deleted`,
     ...formatSkippedLeased(plan.skippedLeased),
     ...formatUnwritten(
-      changed,
+      changedKeys,
       'skipped, changed by another client in the meantime',
       'Run the command again to see the current state.',
     ),
@@ -233,9 +240,10 @@ export function formatInterruption(
 ): string {
   const allOutcomes = [...outcomes.values()];
   const writtenCount = allOutcomes.filter((outcome) => outcome === 'written').length;
-  const unknown = allOutcomes.filter((outcome) => outcome === 'not known').length;
-  const unknownSuffix = unknown === 0 ? '' : `; the outcome for ${plural(unknown, 'key')} is unknown`;
-  const undoHint = writtenCount + unknown === 0 ? [] : [`To undo:\n  ${undo}`];
+  const unknownCount = allOutcomes.filter((outcome) => outcome === 'not known').length;
+  const unknownSuffix =
+    unknownCount === 0 ? '' : `; the outcome for ${plural(unknownCount, 'key')} is unknown`;
+  const undoHint = writtenCount + unknownCount === 0 ? [] : [`To undo:\n  ${undo}`];
   return [
     `${formatCount(writtenCount)} of ${plural(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${goOn}`,
     ...undoHint,

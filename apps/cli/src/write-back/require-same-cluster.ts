@@ -29,13 +29,13 @@ export async function requireSameCluster(
   { options, report }: ClusterCheckInvocation,
 ): Promise<void> {
   const { id, cluster, etcd } = summary;
-  const at = `the cluster at ${endpoints.join(', ')} (id ${now.clusterId})`;
+  const clusterDescription = `the cluster at ${endpoints.join(', ')} (id ${now.clusterId})`;
   const hasSameId = etcd.clusterId === now.clusterId;
   const rows = await compareCreateRevisions(then, now);
   if (options.targetCluster !== undefined && options.targetCluster !== cluster) {
     if (hasSameId && rows === 'same') {
       report.warnLoudly([
-        `${at} is the source of snapshot ${id}: it is ${cluster}, not ${options.targetCluster}`,
+        `${clusterDescription} is the source of snapshot ${id}: it is ${cluster}, not ${options.targetCluster}`,
       ]);
     }
     return;
@@ -43,21 +43,21 @@ export async function requireSameCluster(
   if (hasSameId) {
     if (rows === 'other') {
       report.warn(
-        `${at} has recreated its keys since snapshot ${id}, or is a different cluster: check --endpoints`,
+        `${clusterDescription} has recreated its keys since snapshot ${id}, or is a different cluster: check --endpoints`,
       );
     }
     return;
   }
   if (rows === 'same') {
     report.note(
-      `${at} has a different id than snapshot ${id} but the same keys, so it has been restored since`,
+      `${clusterDescription} has a different id than snapshot ${id} but the same keys, so it has been restored since`,
     );
     return;
   }
   if (options.targetCluster !== undefined) return;
   throw new CliError(
     'write-back.other-cluster',
-    `${at} does not appear to be the source of snapshot ${id} of ${cluster}: that cluster's id was ${etcd.clusterId ?? 'unknown'}, and the keys do not match`,
+    `${clusterDescription} does not appear to be the source of snapshot ${id} of ${cluster}: that cluster's id was ${etcd.clusterId ?? 'unknown'}, and the keys do not match`,
     {
       advice: `Check --endpoints. If this is the right cluster, add --target-cluster NAME with its name in the store (${cluster} if it was rebuilt).`,
       context: { snapshot: id, clusterId: now.clusterId },

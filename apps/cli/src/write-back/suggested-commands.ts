@@ -2,9 +2,9 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type KeyPair, formatKey } from '@etcd-kloset/inspect';
 import { type Invocation } from '../commands/command.ts';
 import { writeBackOptions } from '../commands/write-back.ts';
-import { flagName } from '../options/option.ts';
+import { toFlagName } from '../options/option.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
+import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 import { STOP_FIRST, type WriteBackContext } from './format-result.ts';
 
@@ -40,7 +40,7 @@ export function resumeCommand(
     ...[PROGRAM, 'write-back', id, '--revision', String(revision), '--resume', backup.id],
     ...['--cluster', cluster],
     ...copyTypedOptions(words, ['cluster', 'revision', 'time', 'resume']),
-    ...keyArguments(keys),
+    ...buildKeyArguments(keys),
   ]);
 }
 
@@ -73,12 +73,12 @@ export function undoCommand(
     '--with-leases',
     ...['--cluster', backup.cluster],
     ...copyTypedOptions(words, NOT_KEPT),
-    ...keyArguments(keys),
+    ...buildKeyArguments(keys),
   ]);
 }
 
 /** Adds `--` if a key starts with a dash and would be parsed as an option. */
-function keyArguments(keys: readonly string[]): readonly string[] {
+function buildKeyArguments(keys: readonly string[]): readonly string[] {
   return keys.some((key) => key.startsWith('-')) ? ['--', ...keys] : keys;
 }
 
@@ -86,19 +86,20 @@ function keyArguments(keys: readonly string[]): readonly string[] {
 function copyTypedOptions(words: readonly string[], notKept: readonly OptionName[]): string[] {
   const keptWords: string[] = [];
   const options = Object.entries(writeBackOptions) as [OptionName, (typeof writeBackOptions)[OptionName]][];
-  for (let at = 0; at < words.length && words[at] !== '--'; at++) {
-    const word = words[at]!;
+  for (let index = 0; index < words.length && words[index] !== '--'; index++) {
+    const word = words[index]!;
     const [flag = ''] = word.split('=', 1);
     const matchingOption = options.find(
       ([name, { letter, aliases }]) =>
         flag === `-${letter ?? ''}` ||
-        [name, ...aliases].map(flagName).some((each) => flag === each || flag === `--no-${each.slice(2)}`),
+        [name, ...aliases].map(toFlagName).some((each) => flag === each || flag === `--no-${each.slice(2)}`),
     );
     if (matchingOption === undefined) continue;
     const [name, { kind }] = matchingOption;
     const isNextIts = kind !== 'flag' && !word.includes('=');
-    if (!notKept.includes(name)) keptWords.push(word, ...(isNextIts ? words.slice(at + 1, at + 2) : []));
-    if (isNextIts) at++;
+    if (!notKept.includes(name))
+      keptWords.push(word, ...(isNextIts ? words.slice(index + 1, index + 2) : []));
+    if (isNextIts) index++;
   }
   return keptWords;
 }
@@ -108,29 +109,32 @@ export function formatApiServerAdvice(
   { options, arguments: [, ...keyArguments] }: Pick<WriteBackInvocation, 'options' | 'arguments'>,
   { then, summary: { id, cluster }, objects }: WriteBackContext,
 ): string {
-  const before = objects.filter(({ then }) => then !== undefined);
-  const newObjectCount = objects.length - before.length;
-  const isFew = before.length <= MAX_KEYS_IN_COMMAND;
+  const backedUpObjects = objects.filter(({ then }) => then !== undefined);
+  const newObjectCount = objects.length - backedUpObjects.length;
+  const isFew = backedUpObjects.length <= MAX_KEYS_IN_COMMAND;
   // Many objects are exported to files, which can be reviewed before they are applied.
   const commands = isFew
-    ? [['get', id, ...before.map(({ latin1 }) => formatKey(latin1)), '--manifest']]
+    ? [['get', id, ...backedUpObjects.map(({ latin1 }) => formatKey(latin1)), '--manifest']]
     : keyArguments.map((word, at) => [
         ...['export', id, word, ...(options.prefix === true ? ['--prefix'] : [])],
         ...['--output', `objects-${at + 1}`],
       ]);
-  const from = [
-    ...storeArguments(options.store),
+  const sourceArguments = [
+    ...buildStoreArguments(options.store),
     ...['--cluster', cluster],
-    ...ownerKeyArguments(options),
+    ...buildOwnerKeyArguments(options),
     ...(options.revision === undefined && options.time === undefined
       ? []
       : ['--revision', String(then.revision)]),
   ];
   const commandLines = commands.map(
-    (command) => `  ${shellCommand([PROGRAM, ...command, ...from])}${isFew ? ' | kubectl apply -f -' : ''}`,
+    (command) =>
+      `  ${shellCommand([PROGRAM, ...command, ...sourceArguments])}${isFew ? ' | kubectl apply -f -' : ''}`,
   );
   return [
-    ...(before.length === 0 ? [] : [['To restore them through the API server:', ...commandLines].join('\n')]),
+    ...(backedUpObjects.length === 0
+      ? []
+      : [['To restore them through the API server:', ...commandLines].join('\n')]),
     ...(newObjectCount === 0 ? [] : ['Use `kubectl delete` for the objects that are not in the snapshot.']),
     `--bypass-api-server writes the keys directly, without validation or admission, for example to restore a whole tenant. ${STOP_FIRST}.`,
   ].join('\n');

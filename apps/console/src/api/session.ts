@@ -12,12 +12,12 @@ export const session = queryOptions({
   queryKey: SESSION,
   queryFn: async (): Promise<Session | SignIn> => {
     const sessionState = await bodyOf(api.GET('/v1/session'));
-    const before = queries.getQueryData<Session | SignIn>(SESSION);
+    const previousSession = queries.getQueryData<Session | SignIn>(SESSION);
     // The session has expired, or another user has signed in from another tab.
     if (
-      before !== undefined &&
-      'key' in before &&
-      serializeSessionKey(before) !== serializeSessionKey(sessionState)
+      previousSession !== undefined &&
+      'key' in previousSession &&
+      serializeSessionKey(previousSession) !== serializeSessionKey(sessionState)
     ) {
       if (!('key' in sessionState)) sessionStorage.setItem(SESSION_ENDED, 'true');
       await reloadPage();

@@ -2,7 +2,7 @@ import { Stack, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { navigate } from '../ui/hash-location.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
@@ -22,7 +22,7 @@ export default function AddClusterView() {
           ) : allStores.length === 0 ? (
             <Empty title="No stores">Add a store to the configuration file of the services first.</Empty>
           ) : (
-            <ClusterForm stores={allStores} onSaved={(name) => navigate(clusterPath(name))} />
+            <ClusterForm stores={allStores} onSaved={(name) => navigate(buildClusterPath(name))} />
           )
         }
       </QueryResult>

@@ -28,9 +28,9 @@ import {
   type Credential,
   type FormValues,
   type FormErrors,
-  initialValues,
+  buildInitialValues,
   parseLabels,
-  validate,
+  validateForm,
   toDefinition,
   findRetentionPolicyIndex,
   replaceRetentionPolicyLabels,
@@ -58,7 +58,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   // Saving is conditional on the version that the user started from, so later polls must not replace it.
   const [cluster] = useState(props.cluster);
   const [values, setValues] = useState(() =>
-    initialValues(cluster?.store ?? chooseDefaultStore(stores), cluster),
+    buildInitialValues(cluster?.store ?? chooseDefaultStore(stores), cluster),
   );
   const form = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FormErrors>({});
@@ -108,36 +108,36 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
     onError: showApiErrors,
     gcTime: 0,
   });
-  const change = (changes: Partial<FormValues>): void => {
+  const applyChanges = (changes: Partial<FormValues>): void => {
     setValues((before) => ({ ...before, ...changes }));
     if (CONNECTION_FIELDS.some((field) => field in changes)) test.reset();
     setErrors((before) =>
       Object.fromEntries(Object.entries(before).filter(([field]) => !(field in changes))),
     );
   };
-  const bind = (field: Exclude<keyof FormValues, 'removed'>) => ({
+  const bindField = (field: Exclude<keyof FormValues, 'removed'>) => ({
     value: values[field],
     error: errors[field] ?? nextRuns.errors?.[field],
     onChange: (event: { readonly currentTarget: { readonly value: string } }) =>
-      change({ [field]: event.currentTarget.value }),
+      applyChanges({ [field]: event.currentTarget.value }),
   });
   const isStored = (field: Credential): boolean =>
     cluster?.storedCredentials?.fields.includes(field) === true && !values.removed.includes(field);
   const store = stores.find(({ name }) => name === values.store);
   const policies = store?.retentionFor ?? [];
-  const submit = (event: { preventDefault: () => void }): void => {
+  const submitForm = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
-    const newErrors = validate(values);
+    const newErrors = validateForm(values);
     showErrors(newErrors);
     if (Object.keys(newErrors).length === 0) save.mutate();
   };
   const testConnection = (): void => {
-    const { endpoints } = validate(values);
+    const { endpoints } = validateForm(values);
     if (endpoints === undefined) test.mutate();
     else showErrors({ endpoints });
   };
   return (
-    <Stack renderRoot={(root) => <form {...root} ref={form} onSubmit={submit} />} gap="lg" maw={920}>
+    <Stack renderRoot={(root) => <form {...root} ref={form} onSubmit={submitForm} />} gap="lg" maw={920}>
       <FormSection title="Connection">
         {cluster === undefined && (
           <TextInput
@@ -145,7 +145,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             description="Backups are stored under this name. It cannot be changed later."
             required
             maw={440}
-            {...bind('name')}
+            {...bindField('name')}
           />
         )}
         <Textarea
@@ -155,7 +155,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           required
           rows={3}
           spellCheck={false}
-          {...bind('endpoints')}
+          {...bindField('endpoints')}
         />
         <SimpleGrid cols={{ base: 1, sm: 3 }}>
           {PEM_FIELDS.map(([field, label, example]) => (
@@ -166,18 +166,18 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
               value={values[field]}
               error={errors[field]}
               isStored={isStored(field)}
-              onChange={(pem) => change({ [field]: pem })}
-              onRemove={() => change({ removed: [...values.removed, field] })}
+              onChange={(pem) => applyChanges({ [field]: pem })}
+              onRemove={() => applyChanges({ removed: [...values.removed, field] })}
             />
           ))}
-          <TextInput label="TLS server name" placeholder="Optional" {...bind('serverName')} />
-          <TextInput label="etcd user" placeholder="Optional" autoComplete="off" {...bind('user')} />
+          <TextInput label="TLS server name" placeholder="Optional" {...bindField('serverName')} />
+          <TextInput label="etcd user" placeholder="Optional" autoComplete="off" {...bindField('user')} />
           <TextInput
             label="etcd password"
             type="password"
             placeholder={isStored('password') ? 'Stored. Leave empty to keep it.' : 'Optional'}
             autoComplete="new-password"
-            {...bind('password')}
+            {...bindField('password')}
           />
         </SimpleGrid>
         <Text size="xs" c="dimmed">
@@ -197,18 +197,18 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           <TextInput
             label="Schedule"
             description="Cron syntax. Empty: manual backups only."
-            {...bind('cron')}
+            {...bindField('cron')}
           />
           <TextInput
             label="Schedule time zone"
             description="For example Europe/Berlin."
-            {...bind('timeZone')}
+            {...bindField('timeZone')}
           />
           <TextInput
             label="Recovery point objective (RPO)"
             description="Alert when the last backup is older."
             placeholder="Derived from the schedule"
-            {...bind('rpo')}
+            {...bindField('rpo')}
           />
         </SimpleGrid>
         <Text size="sm" role="status" c="dimmed" mih="1.45em">
@@ -218,7 +218,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           label="Continuous backup"
           description="Stores every write, for point-in-time recovery, the list of deleted objects and mass-deletion alerts."
           checked={values.interval !== ''}
-          onChange={(event) => change({ interval: event.currentTarget.checked ? '1m' : '' })}
+          onChange={(event) => applyChanges({ interval: event.currentTarget.checked ? '1m' : '' })}
         />
         {values.interval !== '' && (
           <NativeSelect
@@ -226,7 +226,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             description="A disaster can lose the changes of one interval."
             data={[...new Set(['1s', '10s', '30s', '1m', '5m', values.interval])]}
             maw={320}
-            {...bind('interval')}
+            {...bindField('interval')}
           />
         )}
       </FormSection>
@@ -237,7 +237,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             description="It cannot be changed later."
             data={stores.map(({ name }) => name)}
             disabled={cluster !== undefined}
-            {...bind('store')}
+            {...bindField('store')}
           />
           <NativeSelect
             label="Retention"
@@ -251,7 +251,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             ]}
             value={String(findRetentionPolicyIndex(policies, parseLabels(values.labels)))}
             onChange={(event) =>
-              change({
+              applyChanges({
                 labels: replaceRetentionPolicyLabels(
                   policies,
                   Number(event.currentTarget.value),
@@ -266,7 +266,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           description="One name=value pair per line. Labels select the retention policy, and who can see the cluster."
           rows={3}
           spellCheck={false}
-          {...bind('labels')}
+          {...bindField('labels')}
         />
       </FormSection>
       <RequestError error={save.error} />
@@ -288,10 +288,10 @@ async function saveCluster(
     const header = { 'if-match': `"${existing.version}"` };
     return bodyOf(api.PUT('/v1/clusters/{cluster}', { params: { path, header }, body: definition }));
   }
-  const added = await bodyOf(api.POST('/v1/clusters', { body: definition }));
+  const addedCluster = await bodyOf(api.POST('/v1/clusters', { body: definition }));
   // The cluster exists even if this request fails. Its page then shows that it has no backup, and offers one.
   await api.POST('/v1/clusters/{cluster}/backups', { params: { path } }).catch(() => undefined);
-  return added;
+  return addedCluster;
 }
 
 /** Shows an error that does not belong to a field. */

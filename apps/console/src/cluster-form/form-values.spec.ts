@@ -3,10 +3,10 @@ import { toFormErrors } from './form-errors.ts';
 import {
   replaceRetentionPolicyLabels,
   findRetentionPolicyIndex,
-  initialValues,
+  buildInitialValues,
   parseLabels,
   toDefinition,
-  validate,
+  validateForm,
 } from './form-values.ts';
 
 describe('the cluster form', () => {
@@ -28,7 +28,7 @@ describe('the cluster form', () => {
     labels: { team: 'a=b, c' },
   };
   const cluster = definition as unknown as Cluster;
-  const values = initialValues('main', cluster);
+  const values = buildInitialValues('main', cluster);
 
   it('saves an untouched cluster unchanged, including the settings that it does not show', () => {
     expect(toDefinition(values, cluster)).toEqual({ ...definition, credentials: {} });
@@ -40,8 +40,8 @@ describe('the cluster form', () => {
   });
 
   it('rejects durations and labels that it would otherwise drop', () => {
-    expect(validate(values)).toEqual({});
-    expect(Object.keys(validate({ ...values, rpo: '4 hours', interval: '5', labels: 'team' }))).toEqual([
+    expect(validateForm(values)).toEqual({});
+    expect(Object.keys(validateForm({ ...values, rpo: '4 hours', interval: '5', labels: 'team' }))).toEqual([
       'rpo',
       'interval',
       'labels',
@@ -55,7 +55,10 @@ describe('the cluster form', () => {
     "  - https://a:2379\n  - '[::1]:2379'",
     '["https://a:2379", "[::1]:2379"]',
   ])('reads the endpoints from %p', (endpoints) => {
-    const { endpoints: parsed } = toDefinition({ ...initialValues('main', undefined), endpoints }, undefined);
+    const { endpoints: parsed } = toDefinition(
+      { ...buildInitialValues('main', undefined), endpoints },
+      undefined,
+    );
     expect(parsed).toEqual(['https://a:2379', '[::1]:2379']);
   });
 

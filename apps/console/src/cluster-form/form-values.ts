@@ -32,8 +32,8 @@ export interface FormValues {
 export type Credential = 'ca' | 'cert' | 'key' | 'password';
 export type FormErrors = Partial<Record<keyof FormValues, string>>;
 
-export function initialValues(store: string, cluster: Cluster | undefined): FormValues {
-  const format = (seconds: number | undefined): string =>
+export function buildInitialValues(store: string, cluster: Cluster | undefined): FormValues {
+  const formatOptionalDuration = (seconds: number | undefined): string =>
     seconds === undefined ? '' : formatExactDuration(seconds);
   return {
     name: cluster?.name ?? '',
@@ -48,8 +48,8 @@ export function initialValues(store: string, cluster: Cluster | undefined): Form
     user: cluster?.auth?.user ?? '',
     cron: cluster === undefined ? '17 * * * *' : (cluster.schedule?.cron ?? ''),
     timeZone: cluster?.schedule?.timeZone ?? 'UTC',
-    rpo: format(cluster?.objectiveSeconds),
-    interval: format(cluster?.followSeconds),
+    rpo: formatOptionalDuration(cluster?.objectiveSeconds),
+    interval: formatOptionalDuration(cluster?.followSeconds),
     labels: formatLabels(cluster?.labels ?? {}, '\n'),
   };
 }
@@ -77,7 +77,7 @@ function parseEndpoints(text: string): string[] {
 const RPO_SECONDS = { min: 60, max: 366 * 86_400 };
 
 /** Checks what the console has to parse, and what the API would report in other units. The API validates the rest. */
-export function validate({ name, endpoints, rpo, interval, labels }: FormValues): FormErrors {
+export function validateForm({ name, endpoints, rpo, interval, labels }: FormValues): FormErrors {
   const isInvalid = (text: string): boolean => text.trim() !== '' && parseDuration(text) === undefined;
   const rpoSeconds = parseDuration(rpo) ?? RPO_SECONDS.min;
   return {
@@ -96,10 +96,10 @@ export function validate({ name, endpoints, rpo, interval, labels }: FormValues)
 
 /** Builds the API's definition. Settings of an existing cluster that the form does not show are preserved. */
 export function toDefinition(values: FormValues, cluster: Cluster | undefined): Definition {
-  const { cron, timeZone, removed } = values;
+  const { cron, timeZone, removed: removedCredentials } = values;
   const [serverName, user] = [values.serverName.trim() || undefined, values.user.trim()];
-  const credential = (field: Credential): string | null | undefined =>
-    values[field] || (removed.includes(field) ? null : undefined);
+  const getCredentialUpdate = (field: Credential): string | null | undefined =>
+    values[field] || (removedCredentials.includes(field) ? null : undefined);
   return {
     name: values.name.trim(),
     store: values.store,
@@ -113,10 +113,10 @@ export function toDefinition(values: FormValues, cluster: Cluster | undefined): 
     tls: (cluster?.tls ?? serverName) === undefined ? undefined : { ...cluster?.tls, serverName },
     auth: user === '' ? undefined : { ...cluster?.auth, user },
     credentials: {
-      ca: credential('ca'),
-      cert: credential('cert'),
-      key: credential('key'),
-      password: credential('password'),
+      ca: getCredentialUpdate('ca'),
+      cert: getCredentialUpdate('cert'),
+      key: getCredentialUpdate('key'),
+      password: getCredentialUpdate('password'),
     },
     schedule:
       cron.trim() === '' ? undefined : { ...cluster?.schedule, cron: cron.trim(), timeZone: timeZone.trim() },
@@ -143,7 +143,7 @@ export function replaceRetentionPolicyLabels(
   text: string,
 ): string {
   const labels = parseLabels(text);
-  const current = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
-  const otherLabels = Object.entries(labels).filter(([name]) => !(name in current));
+  const currentLabels = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
+  const otherLabels = Object.entries(labels).filter(([name]) => !(name in currentLabels));
   return formatLabels({ ...Object.fromEntries(otherLabels), ...policies[policyIndex]?.labels }, '\n');
 }

@@ -10,7 +10,7 @@ import { storesQuery } from '../api/stores.ts';
 import { retentionQuery } from '../cluster/cluster-queries.ts';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { formatLabels } from '../ui/cluster-labels.ts';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatDuration } from '../ui/format.ts';
@@ -36,7 +36,7 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
   }
   const onSaved = (name: string): void => {
     notifications.show({ message: 'The settings are saved.' });
-    navigate(clusterPath(name));
+    navigate(buildClusterPath(name));
   };
   return (
     <Stack gap="xl">

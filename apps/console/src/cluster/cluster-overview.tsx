@@ -31,7 +31,7 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const { name, status } = cluster;
   const snapshots = useQuery(snapshotsQuery(name));
   const retention = useQuery(retentionQuery(name));
-  const failed = useQuery(failedJobsQuery(name));
+  const failedJobs = useQuery(failedJobsQuery(name));
   const events = useClusterEvents(name);
   const { drill, running, health } = status;
   const { queryKey, ...options } = problemsQuery(name);
@@ -46,11 +46,11 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
       buildHistory({
         snapshots: snapshots.data ?? [],
         decisions: retention.data?.decisions ?? [],
-        failed: failed.data ?? [],
+        failed: failedJobs.data ?? [],
         events,
         drill,
       }),
-    [snapshots.data, retention.data, failed.data, events, drill],
+    [snapshots.data, retention.data, failedJobs.data, events, drill],
   );
   const hasSnapshots = snapshots.data !== undefined && snapshots.data.length > 0;
   return (

@@ -4,7 +4,7 @@ import { useState, lazy, Suspense } from 'react';
 import { useSearchParams } from 'wouter';
 import { summarizeLabels } from '../ui/cluster-labels.ts';
 import { HealthStatus } from '../overview/cluster-health.tsx';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -59,7 +59,7 @@ function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
           </Group>
           <NavTabs
             label="Cluster"
-            tabs={TABS.map(([each, label]) => [clusterPath(name, each), label, each === tab])}
+            tabs={TABS.map(([each, label]) => [buildClusterPath(name, each), label, each === tab])}
           />
           {probe !== undefined && <MembersTable probe={probe} />}
           <Suspense fallback={<Loading />}>

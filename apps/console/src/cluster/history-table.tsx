@@ -24,8 +24,11 @@ const PAGE_SIZE = 50;
 export function HistoryTable({ entries }: { readonly entries: readonly HistoryEntry[] }) {
   const [filter, setFilter] = useState<HistoryFilter>('all');
   const [limit, setLimit] = useState(PAGE_SIZE);
-  const [selected, setSelected] = useState<readonly Snapshot[]>([]);
-  const matching = useMemo(() => entries.filter((entry) => matchesFilter(entry, filter)), [entries, filter]);
+  const [selectedSnapshots, setSelected] = useState<readonly Snapshot[]>([]);
+  const matchingEntries = useMemo(
+    () => entries.filter((entry) => matchesFilter(entry, filter)),
+    [entries, filter],
+  );
   const canOperate = useHasRole('operator');
   const pin = usePin();
   const retry = useRetryJob();
@@ -48,8 +51,8 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
           data={Object.entries(HISTORY_FILTERS).map(([value, label]) => ({ value, label }))}
         />
       </Group>
-      <CompareSelection selected={selected} />
-      {matching.length === 0 ? (
+      <CompareSelection selected={selectedSnapshots} />
+      {matchingEntries.length === 0 ? (
         <Empty title="No entries yet">Backups, drills and problems of this cluster appear here.</Empty>
       ) : (
         <table className="rows history">
@@ -65,11 +68,11 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
             </tr>
           </thead>
           <tbody>
-            {matching.slice(0, limit).map((entry) => (
+            {matchingEntries.slice(0, limit).map((entry) => (
               <HistoryRow
                 key={entry.id}
                 entry={entry}
-                isSelected={selected.some(({ id }) => id === entry.id)}
+                isSelected={selectedSnapshots.some(({ id }) => id === entry.id)}
                 onToggle={toggle}
                 onPin={canOperate ? pin.mutate : undefined}
                 onRetry={canOperate ? retry.mutate : undefined}
@@ -78,10 +81,10 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
           </tbody>
         </table>
       )}
-      {matching.length > limit && (
+      {matchingEntries.length > limit && (
         <Group>
           <Button size="xs" variant="default" onClick={() => setLimit(limit + 10 * PAGE_SIZE)}>
-            Show older entries ({formatCount(matching.length - limit)})
+            Show older entries ({formatCount(matchingEntries.length - limit)})
           </Button>
         </Group>
       )}
@@ -90,20 +93,22 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
 }
 
 function CompareSelection({ selected }: { readonly selected: readonly Snapshot[] }) {
-  const [before, after] = selected.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const [olderSnapshot, newerSnapshot] = selected.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
   return (
     <Group gap="sm" mih={30} aria-live="polite">
-      {before !== undefined && after !== undefined ? (
+      {olderSnapshot !== undefined && newerSnapshot !== undefined ? (
         <Button
           component={Link}
           size="compact-sm"
-          href={comparePath(after, toPointChoice(before), toPointChoice(after))}
+          href={comparePath(newerSnapshot, toPointChoice(olderSnapshot), toPointChoice(newerSnapshot))}
         >
           Compare selected
         </Button>
       ) : (
         <Text size="sm" c="dimmed">
-          {before === undefined ? 'Select two snapshots to compare them.' : 'Select a second snapshot.'}
+          {olderSnapshot === undefined
+            ? 'Select two snapshots to compare them.'
+            : 'Select a second snapshot.'}
         </Text>
       )}
     </Group>

@@ -1,7 +1,7 @@
 import { type CloudEvent } from '@etcd-kloset/client';
 import { type Cluster } from '../api/clusters.ts';
 import { describeEvent, findEventLink, isProblem } from '../events/describe-event.ts';
-import { snapshotPath } from '../snapshot/restore-point.ts';
+import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { formatKeepReasons } from '../snapshot/retention-text.ts';
 import { formatDuration } from '../ui/format.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
@@ -48,7 +48,7 @@ export function buildHistory({
 }: HistorySources): HistoryEntry[] {
   const decisionById = new Map(decisions.map((decision) => [decision.id, decision]));
   // The API lists a snapshot twice if it is in two stores that do not replicate to each other.
-  const byId = new Map(snapshots.toReversed().map((snapshot) => [snapshot.id, snapshot]));
+  const snapshotsById = new Map(snapshots.toReversed().map((snapshot) => [snapshot.id, snapshot]));
   const hasDrillEvent = events.some(
     ({ type, data }) =>
       (type === 'drill.passed' || type === 'drill.failed') &&
@@ -56,10 +56,12 @@ export function buildHistory({
       data.revision === undefined,
   );
   const entries = [
-    ...(drill === undefined || hasDrillEvent ? [] : [drillEntry(drill)]),
-    ...[...byId.values()].map((snapshot) => snapshotEntry(snapshot, decisionById.get(snapshot.id))),
-    ...failed.map(jobEntry),
-    ...events.flatMap((event) => eventEntry(event) ?? []),
+    ...(drill === undefined || hasDrillEvent ? [] : [toDrillEntry(drill)]),
+    ...[...snapshotsById.values()].map((snapshot) =>
+      toSnapshotEntry(snapshot, decisionById.get(snapshot.id)),
+    ),
+    ...failed.map(toJobEntry),
+    ...events.flatMap((event) => toEventEntry(event) ?? []),
   ];
   return collapseRepeats(entries.sort((a, b) => Date.parse(b.time) - Date.parse(a.time)));
 }
@@ -69,7 +71,7 @@ export function matchesFilter({ snapshot, tone }: HistoryEntry, filter: HistoryF
   return filter === 'all' || isProblem(tone);
 }
 
-function snapshotEntry(snapshot: Snapshot, decision: Decision | undefined): HistoryEntry {
+function toSnapshotEntry(snapshot: Snapshot, decision: Decision | undefined): HistoryEntry {
   const { id, time, proof, proofReason, warnings, alarms } = snapshot;
   const title = proof === 'proven' ? 'Backed up' : PROOFS[proof].title;
   return {
@@ -77,21 +79,21 @@ function snapshotEntry(snapshot: Snapshot, decision: Decision | undefined): Hist
     time,
     snapshot,
     decision,
-    link: snapshotPath(snapshot),
+    link: buildSnapshotPath(snapshot),
     tone: alarms === undefined ? PROOFS[proof].tone : 'error',
     title: alarms === undefined ? title : `${title}, with alarm ${alarms.join(' and ')}`,
     text: proofReason ?? warnings[0],
   };
 }
 
-function jobEntry(job: Job): HistoryEntry {
+function toJobEntry(job: Job): HistoryEntry {
   const { id, state, error, finishedAt, requestedAt } = job;
   const entry = { id, job, time: finishedAt ?? requestedAt, link: `/jobs/${id}` };
   if (state === 'cancelled') return { ...entry, tone: 'none', title: 'Backup cancelled' };
   return { ...entry, tone: 'error', title: 'Backup failed', text: error?.message };
 }
 
-function drillEntry({
+function toDrillEntry({
   at,
   passed,
   recoverySeconds,
@@ -107,7 +109,7 @@ function drillEntry({
 }
 
 /** Skips the events about snapshots and backup jobs, which have their own entries. */
-function eventEntry(event: CloudEvent): HistoryEntry | undefined {
+function toEventEntry(event: CloudEvent): HistoryEntry | undefined {
   if (event.type.startsWith('backup.') || event.type === 'snapshot.found') return undefined;
   const { tone, title, details } = describeEvent(event);
   return { id: event.id, time: event.time, tone, title, text: details, link: findEventLink(event) };
@@ -115,19 +117,20 @@ function eventEntry(event: CloudEvent): HistoryEntry | undefined {
 
 /** Replaces a run of identical events, such as those of an unreachable cluster, with the newest one and a count. */
 function collapseRepeats(entries: readonly HistoryEntry[]): HistoryEntry[] {
-  const collapsed: HistoryEntry[] = [];
+  const collapsedEntries: HistoryEntry[] = [];
   for (const entry of entries) {
-    const last = collapsed.at(-1);
+    const lastEntry = collapsedEntries.at(-1);
     const isRepeat =
-      last !== undefined &&
-      last.snapshot === undefined &&
-      last.job === undefined &&
-      last.title === entry.title &&
-      last.text === entry.text;
-    if (isRepeat) collapsed[collapsed.length - 1] = { ...last, count: (last.count ?? 1) + 1 };
-    else collapsed.push(entry);
+      lastEntry !== undefined &&
+      lastEntry.snapshot === undefined &&
+      lastEntry.job === undefined &&
+      lastEntry.title === entry.title &&
+      lastEntry.text === entry.text;
+    if (isRepeat)
+      collapsedEntries[collapsedEntries.length - 1] = { ...lastEntry, count: (lastEntry.count ?? 1) + 1 };
+    else collapsedEntries.push(entry);
   }
-  return collapsed;
+  return collapsedEntries;
 }
 
 /** Returns the rules that keep a snapshot, `expired`, or an empty text if there is no decision. */

@@ -22,7 +22,7 @@ interface RestorePlanSummaryProps {
 /** Shows the API's plan of a restore: the restore point, its verification, the revision bump and all warnings. */
 export function RestorePlanSummary({ point, recovery, plan, ignoredBecause }: RestorePlanSummaryProps) {
   const { data, error } = plan ?? {};
-  const verified = data === undefined ? point.verified : data.verification === 'verified';
+  const isVerified = data === undefined ? point.verified : data.verification === 'verified';
   const warnings = new Set([...point.warnings, ...(recovery?.warnings ?? []), ...(data?.warnings ?? [])]);
   return (
     <>
@@ -31,7 +31,7 @@ export function RestorePlanSummary({ point, recovery, plan, ignoredBecause }: Re
           `${ignoredBecause}.`
         ) : (
           <>
-            Restores the state of <PointSummary point={{ ...point, verified }} />
+            Restores the state of <PointSummary point={{ ...point, verified: isVerified }} />
             {data !== undefined && data.bumpRevision > 0 && (
               <div>The revision is bumped by {formatCount(data.bumpRevision)}.</div>
             )}

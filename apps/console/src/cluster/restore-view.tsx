@@ -24,7 +24,7 @@ import {
   parsePointChoice,
   useStorePermissions,
 } from '../snapshot/restore-point.ts';
-import { clusterPath, ClusterLink } from '../ui/cluster-link.tsx';
+import { buildClusterPath, ClusterLink } from '../ui/cluster-link.tsx';
 import { Command, CopyToClipboardButton } from '../ui/command.tsx';
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
@@ -56,8 +56,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     get('distribution') in DISTRIBUTIONS ? (get('distribution') as Distribution) : undefined;
   const [host] = useDebouncedValue(get('host'), 400);
   const { data: stores = [] } = useQuery(storesQuery);
-  const resolved = useQuery(restorePointQuery(cluster, store, choice));
-  const { data: point } = resolved;
+  const pointQuery = useQuery(restorePointQuery(cluster, store, choice));
+  const { data: point } = pointQuery;
   const { snapshot, ...position } = choice;
   // The commands name the resolved revision, so that they restore exactly the state that the page shows.
   const target = point === undefined ? position : { revision: point.atRevision };
@@ -70,8 +70,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     // The commands must not change while the user is typing them.
     staleTime: 'static',
   });
-  const ways = recovery.data?.ways ?? [];
-  const procedure = ways.find(({ name }) => name === get('procedure')) ?? ways[0];
+  const recoveryMethods = recovery.data?.ways ?? [];
+  const procedure = recoveryMethods.find(({ name }) => name === get('procedure')) ?? recoveryMethods[0];
   const { canDownload } = useStorePermissions({ store: point?.store ?? '' });
   const planQuery = {
     cluster,
@@ -94,7 +94,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   const [knownRecovery, setKnown] = useState<Recovery>();
   if (recovery.data !== undefined && recovery.data !== knownRecovery) setKnown(recovery.data);
   const isFromMember = procedure?.name === 'member';
-  const choose = (next: PointChoice): void =>
+  const selectRestorePoint = (next: PointChoice): void =>
     set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
   return (
     <Stack gap="md" maw={920}>
@@ -104,13 +104,19 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
         </Title>
         <Text c="dimmed" size="sm">
           These commands replace all data in the cluster. To restore single objects, use{' '}
-          <Anchor component={Link} href={clusterPath(cluster, 'deleted')} inherit underline="always">
+          <Anchor component={Link} href={buildClusterPath(cluster, 'deleted')} inherit underline="always">
             Recently deleted
           </Anchor>{' '}
           or browse a restore point.
         </Text>
       </Stack>
-      <PointPicker label="Restore to" cluster={cluster} store={store} value={choice} onChange={choose} />
+      <PointPicker
+        label="Restore to"
+        cluster={cluster}
+        store={store}
+        value={choice}
+        onChange={selectRestorePoint}
+      />
       <Group gap="sm" align="end">
         {/* This stays visible when the store is unavailable, because another store may have a copy. */}
         {stores.length > 1 && (
@@ -142,7 +148,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
           </>
         )}
       </Group>
-      <QueryResult query={resolved}>
+      <QueryResult query={pointQuery}>
         {(resolvedPoint) => (
           <>
             <RestorePlanSummary

@@ -1,6 +1,6 @@
 import { Group, SegmentedControl, Stack, Text, Title } from '@mantine/core';
 import { useMemo, useState } from 'react';
-import { snapshotPath } from '../snapshot/restore-point.ts';
+import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { formatBytes } from '../ui/format.ts';
 import { Plot } from '../ui/plot.tsx';
 import { type HistoryEntry } from './history.ts';
@@ -26,8 +26,8 @@ export function SizePlot({ entries }: SizePlotProps) {
   const chooseTimeSpan = (value: Span): void =>
     setSpan({ span: value, since: Date.now() - SPANS[value] * 86_400_000 });
   const { snapshots, sizes, added, ...plotProps } = useMemo(() => toSeries(entries, since), [entries, since]);
-  const [first, last] = [snapshots[0], snapshots.at(-1)];
-  const growth = first && last ? last.bytes.stream - first.bytes.stream : 0;
+  const [firstSnapshot, lastSnapshot] = [snapshots[0], snapshots.at(-1)];
+  const growth = firstSnapshot && lastSnapshot ? lastSnapshot.bytes.stream - firstSnapshot.bytes.stream : 0;
   return (
     <Stack gap="xs" component="section">
       <Group justify="space-between" gap="sm">
@@ -40,7 +40,7 @@ export function SizePlot({ entries }: SizePlotProps) {
           data={Object.entries(SPAN_LABELS).map(([value, label]) => ({ value, label }))}
         />
       </Group>
-      {last === undefined ? (
+      {lastSnapshot === undefined ? (
         <Text size="sm" c="dimmed">
           There are no snapshots in this time range.
         </Text>
@@ -49,7 +49,7 @@ export function SizePlot({ entries }: SizePlotProps) {
           <Plot
             {...plotProps}
             title="Database size"
-            summary={`${formatBytes(last.bytes.stream)} (${growth < 0 ? '−' : '+'}${formatBytes(Math.abs(growth))})`}
+            summary={`${formatBytes(lastSnapshot.bytes.stream)} (${growth < 0 ? '−' : '+'}${formatBytes(Math.abs(growth))})`}
             values={sizes}
           />
           <Plot
@@ -67,18 +67,18 @@ export function SizePlot({ entries }: SizePlotProps) {
 
 /** Converts the entries since the given time to plot series, oldest first. */
 function toSeries(entries: readonly HistoryEntry[], since: number) {
-  const inTime = entries.filter(({ time }) => Date.parse(time) >= since).reverse();
-  const snapshots = inTime.flatMap(({ snapshot }) => snapshot ?? []);
-  const begin = Date.parse(snapshots[0]?.time ?? '');
+  const entriesInPeriod = entries.filter(({ time }) => Date.parse(time) >= since).reverse();
+  const snapshots = entriesInPeriod.flatMap(({ snapshot }) => snapshot ?? []);
+  const startMs = Date.parse(snapshots[0]?.time ?? '');
   return {
     snapshots,
     times: snapshots.map(({ time }) => Date.parse(time) / 1000),
     sizes: snapshots.map(({ bytes }) => bytes.stream),
     added: snapshots.map(({ bytes }) => bytes.added),
-    links: snapshots.map((snapshot) => snapshotPath(snapshot)),
-    failures: inTime
+    links: snapshots.map((snapshot) => buildSnapshotPath(snapshot)),
+    failures: entriesInPeriod
       .filter(({ snapshot, tone }) => snapshot === undefined && tone === 'error')
       .map(({ time }) => Date.parse(time))
-      .filter((time) => time >= begin),
+      .filter((time) => time >= startMs),
   };
 }

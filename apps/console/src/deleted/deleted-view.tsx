@@ -35,16 +35,16 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
   const { canBrowse } = useStorePermissions(cluster);
   const { get, set } = useFilters();
   const [search] = useDebouncedValue(get('search').trim(), 300);
-  const [since, until] = [get('since') || '24h ago', get('until') || undefined];
+  const [startTime, endTime] = [get('since') || '24h ago', get('until') || undefined];
   const query = {
     store,
-    since,
-    until,
+    since: startTime,
+    until: endTime,
     search: search || undefined,
     routine: get('routine') === 'true',
     recreated: get('recreated') === 'true',
   };
-  const deleted = useQuery({
+  const deletedObjectsQuery = useQuery({
     queryKey: ['deleted', name, query],
     queryFn: ({ signal }) =>
       bodyOf(
@@ -59,16 +59,16 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
       <CliCommands
         point={{ id: 'latest', cluster: name, store }}
         names={['diff']}
-        query={{ beforeTime: since }}
+        query={{ beforeTime: startTime }}
       />
     );
   const customPeriod =
-    since in PERIODS
+    startTime in PERIODS
       ? []
       : [
           {
-            value: since,
-            label: `Around ${parseTime(since) === undefined ? since : formatTime(parseTime(since)!)}`,
+            value: startTime,
+            label: `Around ${parseTime(startTime) === undefined ? startTime : formatTime(parseTime(startTime)!)}`,
           },
         ];
   return (
@@ -84,7 +84,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
         />
         <NativeSelect
           label="Time range"
-          value={since}
+          value={startTime}
           onChange={(event) => set({ since: event.currentTarget.value, until: null })}
           data={[...customPeriod, ...Object.entries(PERIODS).map(([value, label]) => ({ value, label }))]}
         />
@@ -113,7 +113,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
           </Link>
         </Finding>
       )}
-      <QueryResult query={deleted}>
+      <QueryResult query={deletedObjectsQuery}>
         {(page) => <DeletedList key={JSON.stringify(query)} page={page} withRoutine={query.routine} />}
       </QueryResult>
     </Stack>
@@ -122,12 +122,12 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
 
 function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readonly withRoutine: boolean }) {
   const { cluster, store, items, truncated, recreatedCount, newestWriteAt } = page;
-  const [selected, setSelected] = useState<ReadonlySet<DeletedObject>>(new Set());
+  const [selectedObjects, setSelected] = useState<ReadonlySet<DeletedObject>>(new Set());
   const [openedObject, setOpened] = useState<DeletedObject>();
   const [isRestoringAll, setRestoringAll] = useState(false);
   const [shownCount, setShown] = useState(PAGE_SIZE);
-  const restorable = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
-  const unrestorable = items.length - restorable.length;
+  const restorableObjects = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
+  const unrestorableCount = items.length - restorableObjects.length;
   const toSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
     Array.from(
       Map.groupBy(objects, ({ snapshot }) => snapshot),
@@ -142,21 +142,25 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
         deleted: true,
       }),
     );
-  const toggle = (object: DeletedObject): void =>
+  const toggleSelection = (object: DeletedObject): void =>
     setSelected(
-      new Set(selected.has(object) ? [...selected].filter((each) => each !== object) : [...selected, object]),
+      new Set(
+        selectedObjects.has(object)
+          ? [...selectedObjects].filter((each) => each !== object)
+          : [...selectedObjects, object],
+      ),
     );
-  const unlisted =
+  const omissionNote =
     recreatedCount === 0 || items.some(({ recreated }) => recreated)
       ? ''
       : `The list omits ${pluralize(recreatedCount, 'object')} that ${recreatedCount === 1 ? 'was' : 'were'} deleted and recreated, possibly with other content.`;
-  const coverage = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${unlisted}`;
+  const coverage = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${omissionNote}`;
   const omission = [
     !withRoutine &&
       'Routine deletions are not listed. Outside deleted namespaces, they include Pods and Jobs that nothing recreates.',
-    unlisted,
-    unrestorable > 0 &&
-      `Only the command line can restore ${pluralize(unrestorable, 'binary or very long key')}.`,
+    omissionNote,
+    unrestorableCount > 0 &&
+      `Only the command line can restore ${pluralize(unrestorableCount, 'binary or very long key')}.`,
     truncated && 'Older deletions did not fit in the list.',
   ]
     .filter(Boolean)
@@ -166,14 +170,18 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
     <div className={openedObject === undefined ? 'selectable-list' : 'keys'}>
       <Stack gap="xs" className={openedObject === undefined ? undefined : 'mantine-visible-from-md'}>
         <Group gap="sm">
-          <Button size="compact-md" disabled={restorable.length === 0} onClick={() => setRestoringAll(true)}>
-            Restore all {formatCount(restorable.length)}…
+          <Button
+            size="compact-md"
+            disabled={restorableObjects.length === 0}
+            onClick={() => setRestoringAll(true)}
+          >
+            Restore all {formatCount(restorableObjects.length)}…
           </Button>
           <Text size="sm" c="dimmed" role="status">
             {truncated &&
               `Only the newest ${formatCount(items.length)} deletions are listed. Narrow the search to see others. `}
-            {unrestorable > 0 &&
-              `This leaves out ${pluralize(unrestorable, 'binary or very long key')}, which only the command line can restore. `}
+            {unrestorableCount > 0 &&
+              `This leaves out ${pluralize(unrestorableCount, 'binary or very long key')}, which only the command line can restore. `}
             {coverage}
           </Text>
         </Group>
@@ -198,8 +206,8 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
                       type="checkbox"
                       aria-label={`Select ${kind} ${name}`}
                       disabled={!canBeInManifest(key)}
-                      checked={selected.has(object)}
-                      onChange={() => toggle(object)}
+                      checked={selectedObjects.has(object)}
+                      onChange={() => toggleSelection(object)}
                     />
                   </td>
                   <td className="long">
@@ -245,10 +253,10 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
           onClose={() => setOpened(undefined)}
         />
       )}
-      <SelectionBar sources={toSources(selected)} onClear={() => setSelected(new Set())} />
+      <SelectionBar sources={toSources(selectedObjects)} onClear={() => setSelected(new Set())} />
       {isRestoringAll && (
         <RestoreDialog
-          sources={toSources(restorable)}
+          sources={toSources(restorableObjects)}
           omission={omission || undefined}
           onClose={() => setRestoringAll(false)}
         />

@@ -1,5 +1,5 @@
 import { type components } from '@etcd-kloset/client';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { formatCount } from '../ui/format.ts';
 
 type MassDeletion = components['schemas']['MassDeletion'];
@@ -13,12 +13,12 @@ export function formatDeletedKinds(kinds: MassDeletion['kinds']): string {
 }
 
 /** The route of the recycle bin, filtered to the period of a mass deletion. */
-export function massDeletionPath(
+export function buildMassDeletionPath(
   cluster: string,
   { since, until }: Pick<MassDeletion, 'since' | 'until'>,
 ): string {
   // An event is emitted while the deletion may still be going on, so the period extends beyond its known end.
-  return clusterPath(cluster, 'deleted', {
+  return buildClusterPath(cluster, 'deleted', {
     since,
     until: new Date(Math.min(Date.now(), Date.parse(until) + 600_000)).toISOString(),
   });

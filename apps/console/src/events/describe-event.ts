@@ -1,6 +1,6 @@
 import { type CloudEvent } from '@etcd-kloset/client';
-import { formatDeletedKinds, massDeletionPath } from '../deleted/mass-deletion.ts';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { formatDeletedKinds, buildMassDeletionPath } from '../deleted/mass-deletion.ts';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import {
   formatBytes,
   formatCount,
@@ -143,9 +143,9 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'none',
     'Backup contents viewed',
     ({ keys, requestedBy, masked }) => {
-      const rest =
+      const moreSuffix =
         keys.length > MAX_KEYS_SHOWN ? ` and ${formatCount(keys.length - MAX_KEYS_SHOWN)} more` : '';
-      return `by ${requestedBy}${masked ? '' : ', with Secrets revealed'}: ${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${rest}`;
+      return `by ${requestedBy}${masked ? '' : ', with Secrets revealed'}: ${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${moreSuffix}`;
     },
   ],
   'store.unreachable': ['stores', 'error', 'Store unavailable', describeFailure],
@@ -201,8 +201,8 @@ export function describeEvent({ type, data }: CloudEvent): {
 
 /** Returns the route of the page that has the details of an event, if there is one. */
 export function findEventLink({ type, data }: CloudEvent): string | undefined {
-  if (type === 'cluster.mass-deletion') return massDeletionPath(data.cluster, data);
-  if (type === 'drill.passed' || type === 'drill.failed') return clusterPath(data.cluster, 'drills');
+  if (type === 'cluster.mass-deletion') return buildMassDeletionPath(data.cluster, data);
+  if (type === 'drill.passed' || type === 'drill.failed') return buildClusterPath(data.cluster, 'drills');
   return 'backup' in data ? `/jobs/${data.backup}` : undefined;
 }
 

@@ -47,7 +47,11 @@ interface EventListProps {
 const HOUR_MS = 3_600_000;
 
 function EventList({ kind, cluster }: EventListProps) {
-  const { seen, error, isLost } = useEvents({
+  const {
+    seen: receivedEvents,
+    error,
+    isLost,
+  } = useEvents({
     types: listEventTypes(kind),
     cluster,
     // A filtered list is short, so it can cover a week.
@@ -61,7 +65,7 @@ function EventList({ kind, cluster }: EventListProps) {
       <Text size="sm" c="dimmed" role="status">
         {isLost ? 'Connection lost. Reconnecting…' : 'Live. New events appear at the top.'}
       </Text>
-      {seen.length === 0 ? (
+      {receivedEvents.length === 0 ? (
         <Empty title="No matching events">New events appear here as they happen.</Empty>
       ) : (
         <table className="rows events">
@@ -73,7 +77,7 @@ function EventList({ kind, cluster }: EventListProps) {
             </tr>
           </thead>
           <tbody>
-            {seen.map((event) => (
+            {receivedEvents.map((event) => (
               <EventRow key={event.id} event={event} />
             ))}
           </tbody>

@@ -44,15 +44,15 @@ export function useEvents(eventOptions: EventOptions) {
       if (hasNew) onNew?.();
       hasNew = false;
     }, RENDER_INTERVAL_MS);
-    const connect = async (request: Request): Promise<Response> => {
+    const fetchEventStream = async (request: Request): Promise<Response> => {
       const answer = await fetch(request);
       if (answer.ok) setLost(false);
       return answer;
     };
-    const follow = async (): Promise<void> => {
+    const followEvents = async (): Promise<void> => {
       const { after } = receivedEvents.current;
       const options = { types, cluster, after, signal: end.signal, onLost: () => setLost(true) };
-      for await (const { id, event } of events({ url: API_URL, fetch: connect }, options)) {
+      for await (const { id, event } of events({ url: API_URL, fetch: fetchEventStream }, options)) {
         receivedEvents.current.after = id;
         if (filter?.(event) === false) continue;
         // Delivery is at least once, so drop an earlier copy of this event.
@@ -61,7 +61,7 @@ export function useEvents(eventOptions: EventOptions) {
         hasNew ||= Date.parse(event.time) >= since;
       }
     };
-    follow().catch(setError);
+    followEvents().catch(setError);
     return () => {
       clearInterval(renderTimer);
       end.abort();

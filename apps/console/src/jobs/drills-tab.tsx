@@ -6,8 +6,8 @@ import { useDrill } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
-import { snapshotPath } from '../snapshot/restore-point.ts';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildSnapshotPath } from '../snapshot/restore-point.ts';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
@@ -79,7 +79,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
                   {items.map(({ id, time, passed }) => (
                     <li key={id}>
                       <Link
-                        href={clusterPath(name, 'drills', { drill: id })}
+                        href={buildClusterPath(name, 'drills', { drill: id })}
                         className="link"
                         aria-current={id === shownDrill?.id || undefined}
                       >
@@ -137,7 +137,7 @@ function DrillReportDetails({
       <dl className="facts">
         <Fact name="Time">{formatTime(time)}</Fact>
         <Fact name="Snapshot">
-          <Link href={snapshotPath({ id: snapshot, cluster, store })} className="link">
+          <Link href={buildSnapshotPath({ id: snapshot, cluster, store })} className="link">
             {snapshot}
           </Link>
         </Fact>

@@ -6,7 +6,7 @@ import { useRetryJob } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
 import { type Job } from '../cluster/cluster-queries.ts';
-import { snapshotPath } from '../snapshot/restore-point.ts';
+import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
@@ -82,7 +82,7 @@ function JobDetails({ job }: { readonly job: Job }) {
           message={`Read ${formatBytes(result.bytes.stream)} at revision ${formatCount(result.revision)}, and added ${formatBytes(result.bytes.added)} to the store.`}
           advice={result.proofReason}
         >
-          <Link href={snapshotPath({ id: result.snapshot, cluster, store })} className="link">
+          <Link href={buildSnapshotPath({ id: result.snapshot, cluster, store })} className="link">
             Open the snapshot
           </Link>
         </Finding>
@@ -123,16 +123,25 @@ function JobDetails({ job }: { readonly job: Job }) {
 function Stages({ job: { state, progress, startedAt } }: { readonly job: Job }) {
   const stages = Object.entries(BACKUP_STAGES);
   const currentStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
-  const current = state === 'committed' ? stages.length : startedAt === undefined ? -1 : currentStageIndex;
+  const activeStageIndex =
+    state === 'committed' ? stages.length : startedAt === undefined ? -1 : currentStageIndex;
   return (
     <ol className="stages">
       {stages.map(([stage, label], index) => (
         <li key={stage}>
-          <Status tone={index < current ? 'good' : index === current ? STATES[state][0] : 'none'}>
+          <Status
+            tone={index < activeStageIndex ? 'good' : index === activeStageIndex ? STATES[state][0] : 'none'}
+          >
             {label}
           </Status>{' '}
           <span className="dim small">
-            ({index < current ? 'done' : index === current ? STATES[state][1] : 'not reached'})
+            (
+            {index < activeStageIndex
+              ? 'done'
+              : index === activeStageIndex
+                ? STATES[state][1]
+                : 'not reached'}
+            )
           </span>
         </li>
       ))}

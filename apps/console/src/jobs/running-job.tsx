@@ -29,7 +29,7 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
   );
   const isRunning = job.state === 'running';
   const { streamBytes = 0, expectedBytes = 0, chunks } = progress ?? {};
-  const queued =
+  const queuedText =
     error === undefined
       ? 'Backup queued'
       : `Attempt ${Math.min(attempts.made + 1, attempts.most)} of ${attempts.most}`;
@@ -38,7 +38,7 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
       <Group justify="space-between" gap="xs">
         <Text size="sm" span>
           <Status tone="busy">
-            {isRunning ? (progress ? BACKUP_STAGES[progress.stage] : 'Starting') : queued}
+            {isRunning ? (progress ? BACKUP_STAGES[progress.stage] : 'Starting') : queuedText}
           </Status>{' '}
           <Text span inherit c="dimmed">
             {!isRunning && dueAt !== undefined && <RelativeTime time={dueAt} />}

@@ -38,10 +38,11 @@ export const ORDERS = { name: 'Name', backup: 'Oldest backup' } as const;
 export type Order = keyof typeof ORDERS;
 
 export function sortClusters(clusters: readonly Cluster[], order?: Order): Cluster[] {
-  const urgency = (cluster: Cluster): number => Object.values(STATES).findIndex(({ test }) => test(cluster));
+  const rankByUrgency = (cluster: Cluster): number =>
+    Object.values(STATES).findIndex(({ test }) => test(cluster));
   // A cluster without a verified backup sorts as the oldest.
-  const backupTime = ({ status }: Cluster): number => Date.parse(status.newestProven?.time ?? '1970');
-  const rank = order === undefined ? urgency : order === 'backup' ? backupTime : () => 0;
+  const getBackupTime = ({ status }: Cluster): number => Date.parse(status.newestProven?.time ?? '1970');
+  const rank = order === undefined ? rankByUrgency : order === 'backup' ? getBackupTime : () => 0;
   return clusters.toSorted((a, b) => rank(a) - rank(b) || compareNatural(a.name, b.name));
 }
 

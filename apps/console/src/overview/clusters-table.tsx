@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { type Cluster, isWaitingForRedis } from '../api/clusters.ts';
 import { listClusterProblems, type Problem } from '../api/problems.ts';
-import { ClusterProblems, toneOf } from '../problems/problem-finding.tsx';
+import { ClusterProblems, getProblemTone } from '../problems/problem-finding.tsx';
 import { summarizeLabels } from '../ui/cluster-labels.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { formatCount, formatDuration } from '../ui/format.ts';
@@ -65,10 +65,11 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
   const [isOpen, setOpen] = useState(false);
   const hasNoEvidence = health.status === 'unknown' || health.status === 'starting';
   const hasDetails = problems.length > 0 || hasNoEvidence;
-  const [first] = problems;
+  const [firstProblem] = problems;
   // A warning must not hide that the cluster is unhealthy, or that its health is unknown.
   const isTitled =
-    first !== undefined && (health.status === 'unhealthy' ? first.severity === 'critical' : !hasNoEvidence);
+    firstProblem !== undefined &&
+    (health.status === 'unhealthy' ? firstProblem.severity === 'critical' : !hasNoEvidence);
   return (
     <>
       <tr className={isOpen && hasDetails ? 'has-details' : undefined}>
@@ -82,7 +83,7 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
           {hasDetails ? (
             <button type="button" className="toggle" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
               {isTitled ? (
-                <Status tone={toneOf(first)}>{first.title}</Status>
+                <Status tone={getProblemTone(firstProblem)}>{firstProblem.title}</Status>
               ) : (
                 <HealthStatus cluster={cluster} />
               )}{' '}
@@ -146,8 +147,8 @@ const HOUR_COLORS = {
 
 /** One bar per hour, oldest first. A path per colour keeps the page small with hundreds of clusters. */
 function RecentBackups({ hours = [] }: { readonly hours: Cluster['status']['recentHours'] }) {
-  const successful = hours.filter((hour) => hour === 'proven' || hour === 'stored').length;
-  const label = `${successful} of the last ${hours.length} hours have a stored snapshot`;
+  const successfulHours = hours.filter((hour) => hour === 'proven' || hour === 'stored').length;
+  const label = `${successfulHours} of the last ${hours.length} hours have a stored snapshot`;
   if (hours.length === 0) return <span className="dim">unknown</span>;
   return (
     <svg className="recent-backups" viewBox={`0 0 ${6 * hours.length} 16`} role="img">

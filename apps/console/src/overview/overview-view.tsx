@@ -164,15 +164,15 @@ const IDLE_MS = 60_000;
 /** Keeps the rows in place while the user is active, even if a cluster's status changes. New clusters are appended. */
 function useStableOrder(clusters: readonly Cluster[], order: Order | undefined): Cluster[] {
   const isIdle = useIdle(IDLE_MS, { initialState: false });
-  const sorted = sortClusters(clusters, order);
-  const names = sorted.map(({ name }) => name);
+  const sortedClusters = sortClusters(clusters, order);
+  const names = sortedClusters.map(({ name }) => name);
   const [frozenOrder, setFrozen] = useState({ order, names });
   const shouldResort =
     frozenOrder.order !== order || (isIdle && frozenOrder.names.join('\n') !== names.join('\n'));
   if (shouldResort) setFrozen({ order, names });
   const positions = new Map((shouldResort ? names : frozenOrder.names).map((name, at) => [name, at]));
-  const position = ({ name }: Cluster): number => positions.get(name) ?? positions.size;
-  return sorted.sort((a, b) => position(a) - position(b));
+  const getSortPosition = ({ name }: Cluster): number => positions.get(name) ?? positions.size;
+  return sortedClusters.sort((a, b) => getSortPosition(a) - getSortPosition(b));
 }
 
 /** Clusters without the label form the last group. */

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { type Cluster } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
-import { ProblemFindings, titleOf, toneOf } from '../problems/problem-finding.tsx';
+import { ProblemFindings, getProblemTitle, getProblemTone } from '../problems/problem-finding.tsx';
 import { formatNames } from '../ui/format.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { Status } from '../ui/status.tsx';
@@ -27,20 +27,20 @@ export function SharedProblems({ problems, clusters }: SharedProblemsProps) {
 
 function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
   const [isOpen, setOpen] = useState(false);
-  const first = problems[0]!;
+  const firstProblem = problems[0]!;
   const names = [...new Set(problems.flatMap((problem) => problem.clusters))];
-  const hasOneCause = problems.every(({ cause }) => cause === first.cause);
+  const hasOneCause = problems.every(({ cause }) => cause === firstProblem.cause);
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
         <strong>
-          <Status tone={toneOf(first)}>{titleOf(first)}</Status>
+          <Status tone={getProblemTone(firstProblem)}>{getProblemTitle(firstProblem)}</Status>
         </strong>{' '}
         <span className="affected">
           {names.length > 1 ? `${names.length} clusters` : <InlineCode text={names[0] ?? ''} />}
         </span>{' '}
         <span className="dim">
-          <InlineCode text={hasOneCause ? first.cause : formatNames(names)} />
+          <InlineCode text={hasOneCause ? firstProblem.cause : formatNames(names)} />
         </span>
       </summary>
       {isOpen && (

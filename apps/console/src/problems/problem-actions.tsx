@@ -7,10 +7,10 @@ import { api } from '../api/client.ts';
 import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
-import { massDeletionPath } from '../deleted/mass-deletion.ts';
+import { buildMassDeletionPath } from '../deleted/mass-deletion.ts';
 import { restorePath } from '../snapshot/restore-point.ts';
 import { useBackUp, useDrill, useMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { useAction } from '../ui/use-action.ts';
 
@@ -51,18 +51,19 @@ function listLinks({ problem, cluster }: ProblemProps): (readonly [label: string
       revision === undefined ? 'now' : undefined,
     );
     if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restore]];
-    const last = cluster?.status.massDeletion;
-    const until = last !== undefined && last.revisionBefore === revision ? last.until : since;
+    const lastDeletion = cluster?.status.massDeletion;
+    const endTime =
+      lastDeletion !== undefined && lastDeletion.revisionBefore === revision ? lastDeletion.until : since;
     return [
-      ['Review deleted objects', massDeletionPath(name, { since, until })],
+      ['Review deleted objects', buildMassDeletionPath(name, { since, until: endTime })],
       ['Roll back…', restore],
     ];
   }
   if (code === 'backup.failed' && cluster?.status.failed !== undefined)
     return [['View job', `/jobs/${cluster.status.failed.job}`]];
-  if (code.startsWith('drill.')) return [['View drill', clusterPath(name, 'drills')]];
+  if (code.startsWith('drill.')) return [['View drill', buildClusterPath(name, 'drills')]];
   if (code.startsWith('schedule.') || code === 'certificate.expiring')
-    return [['View settings', clusterPath(name, 'settings')]];
+    return [['View settings', buildClusterPath(name, 'settings')]];
   if (code === 'channel.failing') return [['View notifications', '/notifications']];
   return /^(store|copy|lock|maintenance)\./.test(code) ? [['View store', `/stores/${store}`]] : [];
 }

@@ -14,11 +14,11 @@ const TONES: Record<Problem['severity'], Tone> = {
   info: 'none',
 };
 
-export function toneOf({ severity, endedAt }: Problem): Tone {
+export function getProblemTone({ severity, endedAt }: Problem): Tone {
   return endedAt === undefined ? TONES[severity] : 'busy';
 }
 
-export function titleOf({ title, endedAt }: Problem): string {
+export function getProblemTitle({ title, endedAt }: Problem): string {
   return endedAt === undefined ? title : `Catching up after an outage (${title})`;
 }
 
@@ -33,8 +33,8 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
   return problems.map((problem) => (
     <Finding
       key={problem.id}
-      tone={toneOf(problem)}
-      title={titleOf(problem)}
+      tone={getProblemTone(problem)}
+      title={getProblemTitle(problem)}
       note={
         <>
           {cluster === undefined &&

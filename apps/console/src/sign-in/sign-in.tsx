@@ -15,7 +15,7 @@ export function SignIn({ openid }: SignInProps) {
   usePageTitle('Sign in');
   const [key, setKey] = useState('');
   const attempt = useMutation({ mutationFn: signIn });
-  const back = encodeURIComponent(location.hash);
+  const returnFragment = encodeURIComponent(location.hash);
   return (
     <Center component="main" mih="100dvh" p="md">
       <Card withBorder w="100%" maw={400} p="lg">
@@ -28,7 +28,7 @@ export function SignIn({ openid }: SignInProps) {
           )}
           {openid !== undefined && (
             <>
-              <Button component="a" href={`${API_URL}/v1/session/openid?return=${back}`}>
+              <Button component="a" href={`${API_URL}/v1/session/openid?return=${returnFragment}`}>
                 Sign in with {openid.name}
               </Button>
               <Divider label="or with an API key" />

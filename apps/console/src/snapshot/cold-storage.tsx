@@ -31,13 +31,13 @@ export const thawQuery = ({ id, cluster, store }: RestorePoint) =>
 export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }) {
   const { id, cluster, store } = point;
   const state = useQuery({ ...thawQuery(point), enabled: useHasRole('operator') });
-  const [selected, setSelected] = useState<Tier['tier']>('standard');
+  const [selectedTier, setSelected] = useState<Tier['tier']>('standard');
   const thaw = useMutation({
     mutationFn: () =>
       bodyOf(
         api.POST('/v1/snapshots/{snapshot}/thaw', {
           params: { path: { snapshot: id }, query: { cluster, store } },
-          body: { tier: selected, days: 7 },
+          body: { tier: selectedTier, days: 7 },
         }),
       ),
     onSuccess: (answer) => queries.setQueryData(thawQuery(point).queryKey, answer),
@@ -65,7 +65,7 @@ export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }
           advice="The storage provider charges for retrieval."
         />
         {job?.error !== undefined && <Text size="sm">The last retrieval failed: {job.error.message}</Text>}
-        <Radio.Group label="Retrieval tier" value={selected} onChange={setSelected}>
+        <Radio.Group label="Retrieval tier" value={selectedTier} onChange={setSelected}>
           <Stack gap={4} mt={4}>
             {tiers
               .filter(({ possible }) => possible)

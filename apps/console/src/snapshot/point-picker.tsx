@@ -35,16 +35,17 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
   const times = new Map(snapshots.map((each) => [each.id, formatTime(each.time)]));
   if (mode === snapshot && !times.has(snapshot))
     times.set(snapshot, snapshot === 'latest' ? 'Latest snapshot' : snapshot);
-  const select = (next: string): void => {
+  const selectMode = (next: string): void => {
     setMode(next);
     setError(undefined);
     if (next === 'now') onChange(NEWEST_WRITE);
     else if (next !== 'time' && next !== 'revision') onChange({ snapshot: next });
   };
-  const submit = (text: string): void => {
-    const parsed = mode === 'time' ? parseTime(text) : Number(text.replaceAll(',', ''));
-    if (typeof parsed === 'string') onChange({ snapshot: 'latest', time: parsed });
-    else if (Number.isSafeInteger(parsed) && parsed! > 0) onChange({ snapshot: 'latest', revision: parsed });
+  const submitInput = (text: string): void => {
+    const parsedValue = mode === 'time' ? parseTime(text) : Number(text.replaceAll(',', ''));
+    if (typeof parsedValue === 'string') onChange({ snapshot: 'latest', time: parsedValue });
+    else if (Number.isSafeInteger(parsedValue) && parsedValue! > 0)
+      onChange({ snapshot: 'latest', revision: parsedValue });
     else
       setError(
         mode === 'time' ? 'Enter a time such as “10m ago” or “2026-11-24 14:05”.' : 'Enter a whole number.',
@@ -55,7 +56,7 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
       <NativeSelect
         label={label}
         value={mode}
-        onChange={(event) => select(event.currentTarget.value)}
+        onChange={(event) => selectMode(event.currentTarget.value)}
         w={240}
       >
         <option value="now">Newest stored write</option>
@@ -77,7 +78,9 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
           placeholder={mode === 'time' ? '10m ago' : undefined}
           defaultValue={mode === 'time' ? (time && time !== 'now' ? formatTime(time) : '') : (revision ?? '')}
           error={error}
-          onBlur={({ currentTarget: { value: text, defaultValue } }) => text !== defaultValue && submit(text)}
+          onBlur={({ currentTarget: { value: text, defaultValue } }) =>
+            text !== defaultValue && submitInput(text)
+          }
           onKeyDown={({ key, currentTarget }) => key === 'Enter' && currentTarget.blur()}
           w={mode === 'time' ? 260 : 140}
         />

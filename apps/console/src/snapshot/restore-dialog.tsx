@@ -170,8 +170,8 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
         );
       })}
       {remarks.map(({ text, keys }) => {
-        const selected = new Set(keys);
-        const entries = included.filter(({ key }) => selected.has(key));
+        const selectedKeys = new Set(keys);
+        const entries = included.filter(({ key }) => selectedKeys.has(key));
         return (
           <Finding
             key={text}

@@ -2,7 +2,7 @@ import { bodyOf, type components } from '@etcd-kloset/client';
 import { queryOptions } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { useSession, useHasRole } from '../api/session.ts';
-import { clusterPath } from '../ui/cluster-link.tsx';
+import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { withQuery } from '../ui/hash-location.ts';
 
 export type SnapshotRecord = components['schemas']['SnapshotDetail'];
@@ -51,7 +51,7 @@ type Tab = '' | 'keys' | 'diff';
 type Query = Parameters<typeof withQuery>[1];
 
 /** The route of a snapshot's details, or of the Browse or Compare tab at a restore point. */
-export function snapshotPath(
+export function buildSnapshotPath(
   { id, cluster, store, atRevision }: Pick<RestorePoint, 'id'> & Partial<RestorePoint>,
   tab: Tab = '',
   query: Query = {},
@@ -70,7 +70,7 @@ export function comparePath(
   from: PointChoice | undefined,
   to: PointChoice,
 ): string {
-  return snapshotPath({ ...where, id: to.snapshot, atRevision: to.revision }, 'diff', {
+  return buildSnapshotPath({ ...where, id: to.snapshot, atRevision: to.revision }, 'diff', {
     time: to.time,
     before: from?.snapshot,
     beforeTime: from?.time,
@@ -83,7 +83,7 @@ export function restorePath(
   { id, cluster, store, atRevision }: Omit<RestorePoint, 'store'> & Partial<RestorePoint>,
   time?: string,
 ): string {
-  return clusterPath(cluster, '', { recovery: id, store, revision: atRevision, time });
+  return buildClusterPath(cluster, '', { recovery: id, store, revision: atRevision, time });
 }
 
 export const snapshotQuery = (id: string, query: { readonly cluster?: string; readonly store?: string }) =>

@@ -22,7 +22,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
     // The request fails for a cluster that was removed, and retrying would not help.
     retry: false,
   });
-  const latest = useQuery({
+  const latestSnapshotQuery = useQuery({
     queryKey: ['snapshots', 'latest', cluster, store],
     queryFn: () => bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, store, limit: 1 } } })),
   });
@@ -52,7 +52,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
           Download for etcdutl
         </Button>
       )}
-      {canPin && latest.data?.items[0]?.id === id && (
+      {canPin && latestSnapshotQuery.data?.items[0]?.id === id && (
         <Button variant="default" loading={drill.isPending} onClick={() => drill.mutate()}>
           Run drill
         </Button>

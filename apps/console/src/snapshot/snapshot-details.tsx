@@ -7,7 +7,7 @@ import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { ColdStorageRetrieval } from './cold-storage.tsx';
 import { Copies } from './copies.tsx';
 import { MemberHashComparison } from './proof.tsx';
-import { snapshotPath, type SnapshotRecord } from './restore-point.ts';
+import { buildSnapshotPath, type SnapshotRecord } from './restore-point.ts';
 import { SnapshotActions } from './snapshot-actions.tsx';
 import { SpaceUsage } from './space-usage.tsx';
 
@@ -102,21 +102,21 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
   if (parent !== undefined)
     facts.push([
       'Parent',
-      <Anchor key="" component={Link} href={snapshotPath({ ...record, id: parent })} inherit>
+      <Anchor key="" component={Link} href={buildSnapshotPath({ ...record, id: parent })} inherit>
         {parent}
       </Anchor>,
     ]);
   if (copiedFrom !== undefined) facts.push(['Copied from', `${copiedFrom.snapshot} in ${copiedFrom.store}`]);
-  const encrypted = kubernetes?.encrypted ?? [];
-  if (encrypted.length > 0)
+  const encryptionKeys = kubernetes?.encrypted ?? [];
+  if (encryptionKeys.length > 0)
     facts.push([
       'Encrypted',
-      encrypted
+      encryptionKeys
         .map(({ resources, provider, key }) => `${resources.join(', ')} with ${key} (${provider})`)
         .join('; '),
     ]);
-  const labelled = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
-  if (labelled.length > 0) facts.push(['Labels', escapeInvisibleCharacters(labelled.join(', '))]);
+  const labelTexts = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+  if (labelTexts.length > 0) facts.push(['Labels', escapeInvisibleCharacters(labelTexts.join(', '))]);
   facts.push(['Created by', `${tool.name} ${tool.version}`]);
   return (
     <Stack gap="md">

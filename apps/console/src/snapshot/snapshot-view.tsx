@@ -12,7 +12,7 @@ import {
   type PointChoice,
   restorePointQuery,
   parsePointChoice,
-  snapshotPath,
+  buildSnapshotPath,
   snapshotQuery,
 } from './restore-point.ts';
 import { SnapshotDetails } from './snapshot-details.tsx';
@@ -33,11 +33,11 @@ export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) 
   // A link may name only the snapshot. Its record then supplies the cluster.
   const record = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
   const choice = parsePointChoice(snapshot, get('time'), get('revision'));
-  const render = (cluster: string) => (
+  const renderPage = (cluster: string) => (
     <RestorePointPage cluster={cluster} store={store} choice={choice} tab={tab} />
   );
-  if (get('cluster') !== '') return render(get('cluster'));
-  return <QueryResult query={record}>{({ cluster }) => render(cluster)}</QueryResult>;
+  if (get('cluster') !== '') return renderPage(get('cluster'));
+  return <QueryResult query={record}>{({ cluster }) => renderPage(cluster)}</QueryResult>;
 }
 
 interface PointPageProps {
@@ -53,14 +53,14 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
   const { get } = useFilters();
   const title = tab === 'keys' ? 'Browse' : tab === 'diff' ? 'Compare' : 'Snapshot';
   usePageTitle(`${title} · ${cluster}`);
-  const tabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
-    snapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
+  const buildTabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
+    buildSnapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
   const navigateToPoint = (next: PointChoice): void => {
     const keptParameters = Object.fromEntries(
       ['key', 'base64', 'prefix', 'search'].map((name) => [name, get(name) || undefined]),
     );
     navigate(
-      snapshotPath({ id: next.snapshot, cluster, store, atRevision: next.revision }, 'keys', {
+      buildSnapshotPath({ id: next.snapshot, cluster, store, atRevision: next.revision }, 'keys', {
         time: next.time,
         ...keptParameters,
       }),
@@ -78,12 +78,12 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
         label="Restore point"
         tabs={[
           [
-            snapshotPath({ id: point?.id ?? choice.snapshot, cluster, store }),
+            buildSnapshotPath({ id: point?.id ?? choice.snapshot, cluster, store }),
             point?.isSnapshot === false ? 'Base snapshot' : 'Snapshot',
             tab === '',
           ],
-          [tabPath('keys'), 'Browse', tab === 'keys'],
-          [tabPath('diff'), 'Compare', tab === 'diff'],
+          [buildTabPath('keys'), 'Browse', tab === 'keys'],
+          [buildTabPath('diff'), 'Compare', tab === 'diff'],
         ]}
       />
       {tab === 'keys' && (

@@ -10,7 +10,7 @@ import { toKey, formatKey } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { CliCommands } from './cli-commands.tsx';
 import {
-  snapshotPath,
+  buildSnapshotPath,
   type RestorePoint,
   type SnapshotRecord,
   useStorePermissions,
@@ -79,7 +79,7 @@ function UsageBars({ parts, point, isLinked }: BarsProps) {
           <Table.Tr key={prefix}>
             <Table.Td className="long">
               {isLinked ? (
-                <Anchor component={Link} href={snapshotPath(point, 'keys', { prefix })} size="sm">
+                <Anchor component={Link} href={buildSnapshotPath(point, 'keys', { prefix })} size="sm">
                   {name}
                 </Anchor>
               ) : (

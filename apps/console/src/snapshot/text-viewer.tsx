@@ -15,12 +15,12 @@ interface TextViewerProps {
 /** Shows a value from etcd. A long one is truncated until the user expands it. */
 export function TextViewer({ text, name, bytes }: TextViewerProps) {
   const [isExpanded, setExpanded] = useState(false);
-  const beginning = useMemo(() => truncateText(text), [text]);
-  const isCut = beginning.length < text.length && !isExpanded;
+  const truncatedText = useMemo(() => truncateText(text), [text]);
+  const isCut = truncatedText.length < text.length && !isExpanded;
   return (
     <Stack gap="xs">
       <pre className="text" tabIndex={0} aria-label="Text">
-        <HighlightedYaml text={escapeInvisibleCharacters(isCut ? beginning : text)} />
+        <HighlightedYaml text={escapeInvisibleCharacters(isCut ? truncatedText : text)} />
       </pre>
       <Group gap="xs">
         {isCut && (

@@ -2,7 +2,7 @@ import { type components } from '@etcd-kloset/client';
 import { Alert, Button, Group, Stack } from '@mantine/core';
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { snapshotPath } from '../snapshot/restore-point.ts';
+import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { ProofStatus } from '../ui/proof-status.tsx';
@@ -24,12 +24,12 @@ interface SnapshotsTableProps {
 }
 
 export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh }: SnapshotsTableProps) {
-  const { items, next, unreachable = [] } = page;
+  const { items, next: nextCursor, unreachable = [] } = page;
   /** Maps each cursor to the previous page's cursor, because the API only pages forwards. */
-  const [before, setBefore] = useState<Readonly<Record<string, string>>>({});
+  const [previousCursors, setBefore] = useState<Readonly<Record<string, string>>>({});
   const showOlder = (): void => {
-    setBefore({ ...before, [next!]: cursor });
-    onPageChange(next!);
+    setBefore({ ...previousCursors, [nextCursor!]: cursor });
+    onPageChange(nextCursor!);
   };
   return (
     <Stack gap="sm" aria-busy={isStale} opacity={isStale ? 0.5 : 1}>
@@ -44,8 +44,10 @@ export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh 
         </Alert>
       ))}
       {items.length === 0 ? (
-        <Empty title={next === undefined ? 'No matching snapshots' : 'No matches among the newest snapshots'}>
-          {next === undefined
+        <Empty
+          title={nextCursor === undefined ? 'No matching snapshots' : 'No matches among the newest snapshots'}
+        >
+          {nextCursor === undefined
             ? 'Remove a filter, or check on the Clusters page whether backups are running.'
             : 'Select Older to continue the search.'}
         </Empty>
@@ -73,11 +75,11 @@ export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh 
         <Button
           variant="default"
           disabled={cursor === ''}
-          onClick={() => onPageChange(before[cursor] ?? null)}
+          onClick={() => onPageChange(previousCursors[cursor] ?? null)}
         >
-          {cursor === '' || cursor in before ? 'Newer' : 'Newest'}
+          {cursor === '' || cursor in previousCursors ? 'Newer' : 'Newest'}
         </Button>
-        <Button variant="default" disabled={next === undefined} onClick={showOlder}>
+        <Button variant="default" disabled={nextCursor === undefined} onClick={showOlder}>
           Older
         </Button>
         {cursor === '' && (
@@ -96,7 +98,7 @@ function SnapshotRow({ snapshot }: { readonly snapshot: Snapshot }) {
   return (
     <tr>
       <td>
-        <Link href={snapshotPath(snapshot)} className="link nowrap">
+        <Link href={buildSnapshotPath(snapshot)} className="link nowrap">
           {formatTime(time)}
         </Link>
         <div className="dim small">

@@ -107,12 +107,12 @@ async function fetchSnapshots({
     until: parseTime(`${to} 24:00`),
     label: label === '' ? undefined : [label],
   };
-  let next: string | undefined = cursor || undefined;
+  let nextCursor: string | undefined = cursor || undefined;
   for (let attempt = 1; ; attempt++) {
     const page: SnapshotPage = await bodyOf(
-      api.GET('/v1/snapshots', { params: { query: { ...query, cursor: next } } }),
+      api.GET('/v1/snapshots', { params: { query: { ...query, cursor: nextCursor } } }),
     );
     if (page.items.length > 0 || page.next === undefined || attempt === MAX_EMPTY_PAGES) return page;
-    next = page.next;
+    nextCursor = page.next;
   }
 }

@@ -81,18 +81,20 @@ export function RetentionPreview({ store }: { readonly store: string }) {
  * the rest of the page.
  */
 async function previewRetention(store: string, clusters: readonly string[], signal: AbortSignal) {
-  const expiring = [];
+  const expiringSnapshots = [];
   for (const cluster of clusters) {
     const params = { path: { cluster }, query: { store, limit: 1 } };
     try {
-      const { goes, stays, stopped } = await bodyOf(
-        api.GET('/v1/clusters/{cluster}/retention', { params, signal }),
-      );
-      if (goes > 0 && stopped === undefined) expiring.push({ cluster, goes, stays });
+      const {
+        goes,
+        stays,
+        stopped: anomaly,
+      } = await bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params, signal }));
+      if (goes > 0 && anomaly === undefined) expiringSnapshots.push({ cluster, goes, stays });
     } catch (error) {
       // This error means that the store's key is limited to another cluster.
       if (!(error instanceof ApiProblem && error.code === 'key.wrong-cluster')) throw error;
     }
   }
-  return expiring;
+  return expiringSnapshots;
 }

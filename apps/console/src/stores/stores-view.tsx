@@ -4,7 +4,7 @@ import { Link } from 'wouter';
 import { listStoreProblems, problemsQuery } from '../api/problems.ts';
 import { useIsLimitedToClusters } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
-import { ProblemFindings, toneOf } from '../problems/problem-finding.tsx';
+import { ProblemFindings, getProblemTone } from '../problems/problem-finding.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
@@ -71,7 +71,9 @@ function StoreRows({ store, maintenance }: StoreRowsProps) {
     <>
       <tr className={problems.length > 0 ? 'has-details' : undefined}>
         <td className="cluster">
-          <StatusIcon tone={problems[0] !== undefined ? toneOf(problems[0]) : isGood ? 'good' : 'none'} />
+          <StatusIcon
+            tone={problems[0] !== undefined ? getProblemTone(problems[0]) : isGood ? 'good' : 'none'}
+          />
           <Link href={`/stores/${name}`} className="link">
             {name}
           </Link>{' '}

@@ -6,7 +6,7 @@ import { type PointChoice, NEWEST_WRITE } from '../snapshot/restore-point.ts';
 import { formatCount, pluralize, formatDuration } from '../ui/format.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { TONE_COLORS } from '../ui/status.tsx';
-import { zoneOffset, formatZone, formatTime, formatAxisTime } from '../ui/time.ts';
+import { getZoneOffset, formatZone, formatTime, formatAxisTime } from '../ui/time.ts';
 import { createTimeScale, chooseTicks } from './time-scale.ts';
 
 type Timeline = components['schemas']['Timeline'];
@@ -32,51 +32,57 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const { ref, width } = useElementSize<HTMLDivElement>();
   const [hoverX, setHoverX] = useState<number>();
   const { activity, bucketSeconds, ranges, gaps, rollbacks, massDeletions } = timeline;
-  const [since, until] = [Date.parse(timeline.since), Date.parse(timeline.until)];
-  const scale = createTimeScale(since, until, Math.max(width, 1));
-  const visibleSnapshots = snapshots.filter(({ time }) => Date.parse(time) >= since);
-  const selected = selectedTime === undefined ? until : Date.parse(selectedTime);
+  const [startTime, endTime] = [Date.parse(timeline.since), Date.parse(timeline.until)];
+  const scale = createTimeScale(startTime, endTime, Math.max(width, 1));
+  const visibleSnapshots = snapshots.filter(({ time }) => Date.parse(time) >= startTime);
+  const selectedMs = selectedTime === undefined ? endTime : Date.parse(selectedTime);
   const hasActivity = activity.length > 0;
   const cutOff = hasActivity ? 0 : ACTIVITY_HEIGHT;
   const lanes = hasActivity ? Object.values(LANES) : [LANES.points];
   const chartTop = lanes[0]![0];
   const selectTime = (time: number): void =>
     onSelect(
-      time >= until
+      time >= endTime
         ? NEWEST_WRITE
         : { snapshot: 'latest', time: new Date(Math.round(time / 1000) * 1000).toISOString() },
     );
   const onClick = (event: MouseEvent): void => {
     const { left, top } = event.currentTarget.getBoundingClientRect();
-    const x = event.clientX - left;
-    const distance = (time: string): number => Math.abs(scale.toX(time) - x);
-    const deletion = massDeletions.find(({ since: time }) => distance(time) <= SNAP_PIXELS);
-    const [nearest] = visibleSnapshots.toSorted((a, b) => distance(a.time) - distance(b.time));
+    const clickX = event.clientX - left;
+    const getDistanceFromClick = (time: string): number => Math.abs(scale.toX(time) - clickX);
+    const deletion = massDeletions.find(({ since: time }) => getDistanceFromClick(time) <= SNAP_PIXELS);
+    const [nearestSnapshot] = visibleSnapshots.toSorted(
+      (a, b) => getDistanceFromClick(a.time) - getDistanceFromClick(b.time),
+    );
     const isOnPoints = event.clientY - top + cutOff > LANES.points[0] - 2 * SNAP_PIXELS;
-    if (isOnPoints && nearest !== undefined && distance(nearest.time) <= SNAP_PIXELS)
-      onSelect({ snapshot: nearest.id });
+    if (
+      isOnPoints &&
+      nearestSnapshot !== undefined &&
+      getDistanceFromClick(nearestSnapshot.time) <= SNAP_PIXELS
+    )
+      onSelect({ snapshot: nearestSnapshot.id });
     else if (deletion !== undefined) onSelect({ snapshot: 'latest', revision: deletion.revisionBefore });
-    else selectTime(scale.toTime(x));
+    else selectTime(scale.toTime(clickX));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const steps = { ArrowLeft: -1, ArrowRight: 1, Home: -KEYBOARD_STEPS, End: Infinity }[event.key];
     if (steps === undefined) return;
     event.preventDefault();
-    selectTime(Math.max(since, selected + (steps * (until - since)) / KEYBOARD_STEPS));
+    selectTime(Math.max(startTime, selectedMs + (steps * (endTime - startTime)) / KEYBOARD_STEPS));
   };
-  const span = (from: string, to: string) => ({
+  const toSpanRectangle = (from: string, to: string) => ({
     x: scale.toX(from),
     width: Math.max(1, scale.toX(to) - scale.toX(from)),
     y: LANES.points[0],
     height: LANES.points[1],
   });
-  const bars = (
+  const buildBarsPath = (
     lane: 'writes' | 'deletions',
     count: (bucket: Timeline['activity'][number]) => number,
     peak: number,
   ): string => {
     const [top, height] = LANES[lane];
-    const barWidth = Math.max(2, (width * bucketSeconds * 1000) / (until - since) - 1);
+    const barWidth = Math.max(2, (width * bucketSeconds * 1000) / (endTime - startTime) - 1);
     return activity
       .filter((bucket) => count(bucket) > 0)
       .map(
@@ -88,10 +94,10 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const peakWrites = Math.max(0, ...activity.map(({ writes }) => writes));
   const peakDeletions = Math.max(0, ...activity.map(({ deletions }) => deletions));
   const bucketLabel = bucketSeconds === 60 ? 'minute' : formatDuration(bucketSeconds);
-  const laneLabel = (name: string, peak: number): string =>
+  const formatLaneLabel = (name: string, peak: number): string =>
     `${name} per ${bucketLabel} (peak ${formatCount(peak)})`;
   const hoverTime = hoverX === undefined ? undefined : scale.toTime(hoverX);
-  const hovered = activity.find(
+  const hoveredActivity = activity.find(
     ({ time }) =>
       hoverTime !== undefined &&
       hoverTime >= Date.parse(time) &&
@@ -105,10 +111,10 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
         role="slider"
         tabIndex={0}
         aria-label="Restore point on the timeline"
-        aria-valuemin={since}
-        aria-valuemax={until}
-        aria-valuenow={Math.min(until, Math.max(since, selected))}
-        aria-valuetext={formatTime(selected)}
+        aria-valuemin={startTime}
+        aria-valuemax={endTime}
+        aria-valuenow={Math.min(endTime, Math.max(startTime, selectedMs))}
+        aria-valuetext={formatTime(selectedMs)}
         onClick={onClick}
         onKeyDown={onKeyDown}
         onPointerMove={(event) => setHoverX(event.clientX - event.currentTarget.getBoundingClientRect().left)}
@@ -116,7 +122,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
       >
         <svg width="100%" height={HEIGHT - cutOff} aria-hidden>
           <g transform={`translate(0 ${-cutOff})`}>
-            {chooseTicks(since, until, Math.max(2, width / 90), zoneOffset(until)).map((tick) => (
+            {chooseTicks(startTime, endTime, Math.max(2, width / 90), getZoneOffset(endTime)).map((tick) => (
               <g key={tick}>
                 <path className="grid" d={`M${scale.toX(tick)} ${chartTop}V${HEIGHT - 18}`} />
                 <text
@@ -131,11 +137,14 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
             {lanes.map(([top, height]) => (
               <rect key={top} className="lane" y={top} width="100%" height={height} />
             ))}
-            <path className="writes" d={bars('writes', ({ writes }) => writes, peakWrites)} />
-            <path className="routine" d={bars('deletions', ({ deletions }) => deletions, peakDeletions)} />
+            <path className="writes" d={buildBarsPath('writes', ({ writes }) => writes, peakWrites)} />
+            <path
+              className="routine"
+              d={buildBarsPath('deletions', ({ deletions }) => deletions, peakDeletions)}
+            />
             <path
               className="deletions"
-              d={bars(
+              d={buildBarsPath(
                 'deletions',
                 ({ deletions, routineDeletions }) => deletions - routineDeletions,
                 peakDeletions,
@@ -143,14 +152,14 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
             />
             {ranges.map(({ begins, ends, verifiedUntil }, index) => (
               <g key={index}>
-                <rect className="covered" {...span(begins, ends)} />
+                <rect className="covered" {...toSpanRectangle(begins, ends)} />
                 {verifiedUntil !== undefined && (
-                  <rect className="verified" {...span(begins, verifiedUntil)} />
+                  <rect className="verified" {...toSpanRectangle(begins, verifiedUntil)} />
                 )}
               </g>
             ))}
             {gaps.map(({ begins, ends }) => (
-              <rect key={begins} className="gap" {...span(begins, ends)} />
+              <rect key={begins} className="gap" {...toSpanRectangle(begins, ends)} />
             ))}
             {visibleSnapshots.map(({ id, store, time, proof }) => (
               <circle
@@ -175,14 +184,14 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
             ))}
             {hasActivity && (
               <>
-                <text y={LANES.writes[0] - 5}>{laneLabel('Writes', peakWrites)}</text>
-                <text y={LANES.deletions[0] - 5}>{laneLabel('Deletions', peakDeletions)}</text>
+                <text y={LANES.writes[0] - 5}>{formatLaneLabel('Writes', peakWrites)}</text>
+                <text y={LANES.deletions[0] - 5}>{formatLaneLabel('Deletions', peakDeletions)}</text>
               </>
             )}
             <text y={LANES.points[0] - 6}>Restore points</text>
             {hoverX !== undefined && <path className="hover" d={`M${hoverX} ${cutOff}V${HEIGHT - 18}`} />}
-            {selected >= since && (
-              <path className="cursor" d={`M${scale.toX(selected)} ${chartTop - 4}V${HEIGHT - 18}`} />
+            {selectedMs >= startTime && (
+              <path className="cursor" d={`M${scale.toX(selectedMs)} ${chartTop - 4}V${HEIGHT - 18}`} />
             )}
           </g>
         </svg>
@@ -196,7 +205,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
         <span className="readout">
           {hoverTime === undefined
             ? `Click to select a restore point. Times are in ${formatZone()}.`
-            : `${formatTime(hoverTime)}${hovered === undefined ? '' : `: ${pluralize(hovered.writes, 'write')}, ${pluralize(hovered.deletions, 'deletion')}`}`}
+            : `${formatTime(hoverTime)}${hoveredActivity === undefined ? '' : `: ${pluralize(hoveredActivity.writes, 'write')}, ${pluralize(hoveredActivity.deletions, 'deletion')}`}`}
         </span>
       </div>
     </div>

@@ -12,7 +12,7 @@ import {
   restorePointQuery,
   parsePointChoice,
   toPointChoice,
-  snapshotPath,
+  buildSnapshotPath,
   comparePath,
   restorePath,
 } from '../snapshot/restore-point.ts';
@@ -48,9 +48,10 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   });
   const pointQuery = restorePointQuery(name, store, choice);
   // Unlike the other pages, this one keeps `now` current: it resolves it again when more has been stored.
-  const newest = choice.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
-  const point = useQuery({ ...pointQuery, queryKey: [...pointQuery.queryKey, ...newest] as never });
-  const select = (next: PointChoice): void =>
+  const newestPointKey =
+    choice.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
+  const point = useQuery({ ...pointQuery, queryKey: [...pointQuery.queryKey, ...newestPointKey] as never });
+  const selectRestorePoint = (next: PointChoice): void =>
     set({ point: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
   const resolvedPoint = point.data;
   return (
@@ -74,7 +75,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               selectedTime={
                 choice.time === 'now' ? resolvedPoint?.time : (choice.time ?? resolvedPoint?.time)
               }
-              onSelect={select}
+              onSelect={selectRestorePoint}
             />
           )}
         </QueryResult>
@@ -86,10 +87,16 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
           </Text>
         )}
         <Group justify="space-between" align="end" gap="sm">
-          <PointPicker label="Restore point" cluster={name} store={store} value={choice} onChange={select} />
+          <PointPicker
+            label="Restore point"
+            cluster={name}
+            store={store}
+            value={choice}
+            onChange={selectRestorePoint}
+          />
           {resolvedPoint !== undefined && (
             <Group gap="xs">
-              <Button component={Link} variant="default" href={snapshotPath(resolvedPoint, 'keys')}>
+              <Button component={Link} variant="default" href={buildSnapshotPath(resolvedPoint, 'keys')}>
                 Browse
               </Button>
               <Button

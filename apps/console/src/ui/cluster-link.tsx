@@ -4,7 +4,7 @@ import { escapeInvisibleCharacters } from './printable.ts';
 
 export type ClusterTab = '' | 'deleted' | 'drills' | 'settings';
 
-export function clusterPath(
+export function buildClusterPath(
   cluster: string,
   tab: ClusterTab = '',
   query: Parameters<typeof withQuery>[1] = {},
@@ -15,7 +15,7 @@ export function clusterPath(
 /** Links to a cluster's page. Hidden characters are escaped, so that one name cannot imitate another. */
 export function ClusterLink({ name }: { readonly name: string }) {
   return (
-    <Link href={clusterPath(name)} className="link">
+    <Link href={buildClusterPath(name)} className="link">
       {escapeInvisibleCharacters(name)}
     </Link>
   );

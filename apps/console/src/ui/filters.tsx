@@ -11,12 +11,12 @@ export function useFilters() {
     set: (changes: Readonly<Record<string, string | null>>, { replace = true } = {}): void =>
       setAddress(
         (before) => {
-          const next = new URLSearchParams(before);
+          const nextParams = new URLSearchParams(before);
           for (const [name, value] of Object.entries(changes)) {
-            if (value === null || value === '') next.delete(name);
-            else next.set(name, value);
+            if (value === null || value === '') nextParams.delete(name);
+            else nextParams.set(name, value);
           }
-          return next;
+          return nextParams;
         },
         { replace },
       ),

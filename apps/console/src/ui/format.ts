@@ -29,16 +29,20 @@ const UNITS = [
 /** `3 d`, `12 min`, `40 s`. A duration of one or two hours or days includes the next smaller unit: `1 h 20 min`. */
 export function formatDuration(seconds: number): string {
   const wholeSeconds = Math.max(0, Math.round(seconds));
-  const at = Math.max(
+  const unitIndex = Math.max(
     UNITS.findIndex(([, each]) => wholeSeconds >= each),
     0,
   );
-  const [unit, size] = wholeSeconds === 0 ? UNITS[3] : UNITS[at]!;
+  const [unit, size] = wholeSeconds === 0 ? UNITS[3] : UNITS[unitIndex]!;
   const count = Math.floor(wholeSeconds / size);
-  const smaller = UNITS[at + 1];
-  const rest =
-    smaller === undefined || size < 3600 || count >= 3 ? 0 : Math.floor((wholeSeconds % size) / smaller[1]);
-  return rest === 0 ? `${count} ${unit}` : `${count} ${unit} ${rest} ${smaller![0]}`;
+  const smallerUnit = UNITS[unitIndex + 1];
+  const smallerUnitCount =
+    smallerUnit === undefined || size < 3600 || count >= 3
+      ? 0
+      : Math.floor((wholeSeconds % size) / smallerUnit[1]);
+  return smallerUnitCount === 0
+    ? `${count} ${unit}`
+    : `${count} ${unit} ${smallerUnitCount} ${smallerUnit![0]}`;
 }
 
 /** `3 h ago`, `in 12 min`, `just now`. */
@@ -59,10 +63,10 @@ export function asSentence(message: string): string {
 
 /** Compares names in natural order, so that `prod-9` comes before `prod-10`. */
 export function compareNatural(a: string, b: string): number {
-  const [first, second] = [a, b].map((name) =>
+  const [firstSortKey, secondSortKey] = [a, b].map((name) =>
     name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(20, '0')),
   );
-  return Number(first! > second!) - Number(first! < second!);
+  return Number(firstSortKey! > secondSortKey!) - Number(firstSortKey! < secondSortKey!);
 }
 
 /** `a, b, c and 4 more`. */

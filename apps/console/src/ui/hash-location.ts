@@ -7,7 +7,7 @@ import { type BaseLocationHook } from 'wouter';
  * before the `#`.
  */
 export const useHashLocation: BaseLocationHook = Object.assign(
-  (): [string, typeof navigate] => [useSyncExternalStore(subscribe, currentPath), navigate],
+  (): [string, typeof navigate] => [useSyncExternalStore(subscribe, getCurrentPath), navigate],
   {
     hrefs: (href: string) => `#${href}`,
     searchHook: useHashSearch,
@@ -15,14 +15,14 @@ export const useHashLocation: BaseLocationHook = Object.assign(
 );
 
 function useHashSearch(): string {
-  return useSyncExternalStore(subscribe, currentSearch);
+  return useSyncExternalStore(subscribe, getCurrentSearch);
 }
 
-function currentPath(): string {
+function getCurrentPath(): string {
   return escapePercent(location.hash.replace(/^#\/?/, '/').replace(/\?.*$/s, ''));
 }
 
-function currentSearch(): string {
+function getCurrentSearch(): string {
   return escapePercent(/\?(.*)$/s.exec(location.hash)?.[1] ?? '');
 }
 

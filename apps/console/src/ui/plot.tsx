@@ -33,19 +33,20 @@ export function Plot({
   asBars = false,
 }: PlotProps) {
   const container = useRef<HTMLDivElement>(null);
-  const [hovered, setHovered] = useState<number | null>(null);
+  const [hoveredIndex, setHovered] = useState<number | null>(null);
   useEffect(() => {
     const parent = container.current!;
-    const color = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(name);
-    const colors = (): { line: string; text: string; grid: string; error: string } => ({
-      line: color('--kloset-busy'),
-      text: color('--mantine-color-dimmed'),
-      grid: color('--mantine-color-default-border'),
-      error: color('--kloset-error'),
+    const readCssColor = (name: string): string =>
+      getComputedStyle(document.documentElement).getPropertyValue(name);
+    const readThemeColors = (): { line: string; text: string; grid: string; error: string } => ({
+      line: readCssColor('--kloset-busy'),
+      text: readCssColor('--mantine-color-dimmed'),
+      grid: readCssColor('--mantine-color-default-border'),
+      error: readCssColor('--kloset-error'),
     });
     const axis = {
-      stroke: () => colors().text,
-      grid: { stroke: () => colors().grid, width: 1 },
+      stroke: () => readThemeColors().text,
+      grid: { stroke: () => readThemeColors().grid, width: 1 },
       ticks: { show: false },
     };
     const font = '12px system-ui, sans-serif';
@@ -83,8 +84,11 @@ export function Plot({
         series: [
           {},
           {
-            stroke: () => colors().line,
-            fill: () => (asBars ? colors().line : `color-mix(in srgb, ${colors().line} 14%, transparent)`),
+            stroke: () => readThemeColors().line,
+            fill: () =>
+              asBars
+                ? readThemeColors().line
+                : `color-mix(in srgb, ${readThemeColors().line} 14%, transparent)`,
             width: asBars ? 0 : 2,
             points: { show: times.length === 1 && !asBars },
             ...(asBars && { paths: UPlot.paths.bars!({ size: [0.7, 12, 2] }) }),
@@ -95,7 +99,7 @@ export function Plot({
           draw: [
             (self) => {
               const { ctx, bbox } = self;
-              ctx.fillStyle = colors().error;
+              ctx.fillStyle = readThemeColors().error;
               for (const time of failures) {
                 const x = self.valToPos(time / 1000, 'x', true);
                 ctx.fillRect(
@@ -127,7 +131,7 @@ export function Plot({
       plot.destroy();
     };
   }, [times, values, links, failures, asBars]);
-  const at = hovered === null ? undefined : times[hovered];
+  const hoveredTime = hoveredIndex === null ? undefined : times[hoveredIndex];
   return (
     <figure className="plot">
       <Text component="figcaption" size="sm">
@@ -135,7 +139,9 @@ export function Plot({
           {title}
         </Text>{' '}
         <Text span inherit c="dimmed">
-          {at === undefined ? summary : `${formatBytes(values[hovered!]!)} at ${formatTime(1000 * at)}`}
+          {hoveredTime === undefined
+            ? summary
+            : `${formatBytes(values[hoveredIndex!]!)} at ${formatTime(1000 * hoveredTime)}`}
         </Text>
         {failures.length > 0 && (
           <Text span inherit c={TONE_COLORS.error} ml="md">

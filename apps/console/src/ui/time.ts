@@ -14,21 +14,21 @@ export function setTimeZone(zone: 'utc' | 'local'): void {
 }
 
 /** Minutes east of UTC at the given time, in the zone that the user has chosen. */
-export function zoneOffset(time: number): number {
+export function getZoneOffset(time: number): number {
   return usesUtc() ? 0 : -new Date(time).getTimezoneOffset();
 }
 
 /** `UTC`, `UTC+01:00`. */
-export function formatZone(offset = zoneOffset(Date.now())): string {
+export function formatZone(offset = getZoneOffset(Date.now())): string {
   if (offset === 0) return 'UTC';
   const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
   return `UTC${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
 }
 
 /** `2026-12-21 06:10:39 UTC`. */
-export function formatTime(time: string | number, offset = zoneOffset(+new Date(time))): string {
-  const shifted = new Date(+new Date(time) + offset * 60_000).toISOString();
-  return `${shifted.slice(0, 10)} ${shifted.slice(11, 19)} ${formatZone(offset)}`;
+export function formatTime(time: string | number, offset = getZoneOffset(+new Date(time))): string {
+  const shiftedTime = new Date(+new Date(time) + offset * 60_000).toISOString();
+  return `${shiftedTime.slice(0, 10)} ${shiftedTime.slice(11, 19)} ${formatZone(offset)}`;
 }
 
 /** The label of a tick on a time axis: the month and day at midnight, and the time otherwise. */
@@ -85,9 +85,9 @@ const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC
  * @returns an RFC 3339 time in UTC, or undefined for any other text
  */
 export function parseTime(text: string, now = Date.now()): string | undefined {
-  const ago = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
+  const age = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
   const [, date, clock, utc, offset] = DATE_TIME.exec(text.trim()) ?? [];
   const zone = offset ?? (utc !== undefined || usesUtc() ? 'Z' : '');
-  const time = new Date(ago === undefined ? Date.parse(`${date}T${clock}${zone}`) : now - ago * 1000);
+  const time = new Date(age === undefined ? Date.parse(`${date}T${clock}${zone}`) : now - age * 1000);
   return Number.isNaN(+time) ? undefined : time.toISOString();
 }

@@ -87,21 +87,21 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
     key,
     fetch: (request) => fetchWithRateLimitRetry(request),
   });
-  const clusterParams = (cluster: string) => ({ path: { cluster } });
+  const buildClusterParams = (cluster: string) => ({ path: { cluster } });
   return {
     async clusters(labels) {
       const label = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
       const clusters: ClusterView[] = [];
-      const pages = (cursor?: string): Promise<Answered<Schemas['ClusterPage']>> =>
+      const fetchPage = (cursor?: string): Promise<Answered<Schemas['ClusterPage']>> =>
         client.GET('/v1/clusters', { params: { query: { label, limit: Number(PAGE_SIZE), cursor } } });
-      for await (const each of itemsOf(pages)) clusters.push(each);
+      for await (const clusterView of itemsOf(fetchPage)) clusters.push(clusterView);
       return clusters;
     },
     register: (name, definition, version) =>
       bodyOf(
         client.PUT('/v1/clusters/{cluster}', {
           params: {
-            ...clusterParams(name),
+            ...buildClusterParams(name),
             header: version === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` },
           },
           // The API validates the definition.
@@ -110,31 +110,36 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
       ),
     async forget(name, version) {
       const header = { 'if-match': `"${version}"` };
-      await bodyOf(client.DELETE('/v1/clusters/{cluster}', { params: { ...clusterParams(name), header } }));
+      await bodyOf(
+        client.DELETE('/v1/clusters/{cluster}', { params: { ...buildClusterParams(name), header } }),
+      );
     },
-    probe: (name) => bodyOf(client.POST('/v1/clusters/{cluster}/probe', { params: clusterParams(name) })),
+    probe: (name) =>
+      bodyOf(client.POST('/v1/clusters/{cluster}/probe', { params: buildClusterParams(name) })),
     backUp: (name, idempotencyKey, labels, newCluster) =>
       bodyOf(
         client.POST('/v1/clusters/{cluster}/backups', {
-          params: { ...clusterParams(name), header: { 'idempotency-key': idempotencyKey } },
+          params: { ...buildClusterParams(name), header: { 'idempotency-key': idempotencyKey } },
           body: { ...(labels && { labels: { ...labels } }), ...(newCluster && { newCluster }) },
         }),
       ),
     async acknowledge(name) {
-      await bodyOf(client.POST('/v1/clusters/{cluster}/acknowledgements', { params: clusterParams(name) }));
+      await bodyOf(
+        client.POST('/v1/clusters/{cluster}/acknowledgements', { params: buildClusterParams(name) }),
+      );
     },
     acceptRetention: (name, snapshot) =>
       bodyOf(
         client.POST('/v1/clusters/{cluster}/retention/accept', {
-          params: clusterParams(name),
+          params: buildClusterParams(name),
           body: { snapshot },
         }),
       ),
     job: (job) => bodyOf(client.GET('/v1/jobs/{job}', { params: { path: { job } } })),
     async drill(name) {
-      await bodyOf(client.POST('/v1/clusters/{cluster}/drill', { params: clusterParams(name) }));
+      await bodyOf(client.POST('/v1/clusters/{cluster}/drill', { params: buildClusterParams(name) }));
     },
-    cluster: (name) => bodyOf(client.GET('/v1/clusters/{cluster}', { params: clusterParams(name) })),
+    cluster: (name) => bodyOf(client.GET('/v1/clusters/{cluster}', { params: buildClusterParams(name) })),
     async snapshotLabels(cluster, snapshot) {
       const params = { path: { snapshot }, query: { cluster } };
       return (await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }))).labels;

@@ -89,11 +89,11 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         ? planDataStoreRestore(kube, set, isOwnEndpoint, KINDS.kamaji.find)
         : undefined,
     find({ spec }) {
-      const reference = (...path: string[]): Fields | undefined =>
+      const getSecretReference = (...path: string[]): Fields | undefined =>
         getObject(spec, 'tlsConfig', ...path, 'secretReference');
-      const ca = reference('certificateAuthority', 'certificate');
-      const cert = reference('clientCertificate', 'certificate');
-      const key = reference('clientCertificate', 'privateKey');
+      const ca = getSecretReference('certificateAuthority', 'certificate');
+      const cert = getSecretReference('clientCertificate', 'certificate');
+      const key = getSecretReference('clientCertificate', 'privateKey');
       const namespace = getString(cert, 'namespace');
       if (spec?.['driver'] !== 'etcd') return 'its driver is not etcd';
       if (namespace === undefined) return NOT_IN_SECRETS;
@@ -126,8 +126,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       const secret = 'etcd-client-tls';
       const client = { cert: entry(secret, 'etcd-client.crt'), key: entry(secret, 'etcd-client.key') };
       const encryption = getObject(spec, 'secretEncryption', 'aescbc');
-      const encrypting = ['activeKey', 'backupKey'].flatMap((key) => getReferenceName(encryption, key) ?? []);
-      const keys = [...HYPERSHIFT_KEYS, ...encrypting];
+      const encryptionSecretNames = ['activeKey', 'backupKey'].flatMap(
+        (key) => getReferenceName(encryption, key) ?? [],
+      );
+      const keys = [...HYPERSHIFT_KEYS, ...encryptionSecretNames];
       if (etcd?.['managementType'] === 'Managed')
         return {
           namespace,
@@ -167,7 +169,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       return {
         ...state,
         endpoints: [`https://${host}`],
-        tls: { ca: entry(caName, getString(ca, 'dataKey') ?? 'ca.crt'), ...clientCertificateEntries(client) },
+        tls: {
+          ca: entry(caName, getString(ca, 'dataKey') ?? 'ca.crt'),
+          ...buildClientCertificateEntries(client),
+        },
       };
     },
   },
@@ -182,7 +187,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       const location = locateLabelledStatefulSet(set, 'cluster', (name) => ({
         // Cluster API names each Secret `<cluster>-<purpose>`, and stores a CA certificate under `tls.crt`.
         ca: entry(`${name}-etcd`, 'tls.crt'),
-        ...clientCertificateEntries(`${name}-apiserver-etcd-client`),
+        ...buildClientCertificateEntries(`${name}-apiserver-etcd-client`),
       }));
       return typeof location === 'string'
         ? location
@@ -232,7 +237,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         endpoints: [`https://${host}`],
         tls: {
           ca: entry(getReferenceName(tls, 'serverSecretRef') ?? `${name}-server-tls`, 'ca.crt'),
-          ...clientCertificateEntries(client),
+          ...buildClientCertificateEntries(client),
         },
         ...(root === undefined ? {} : { auth: { user: 'root', password: entry(root, 'password') } }),
       };
@@ -253,7 +258,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       return {
         namespace,
         endpoints: [`https://${host}`],
-        tls: { ca: entry(ca, 'ca.crt'), ...clientCertificateEntries(getString(tls, 'clientSecret')) },
+        tls: { ca: entry(ca, 'ca.crt'), ...buildClientCertificateEntries(getString(tls, 'clientSecret')) },
       };
     },
   },
@@ -303,7 +308,10 @@ function locateStatefulSet(
   };
 }
 
-function clientCertificateEntries(secretName: string | undefined): { cert?: SecretEntry; key?: SecretEntry } {
+function buildClientCertificateEntries(secretName: string | undefined): {
+  cert?: SecretEntry;
+  key?: SecretEntry;
+} {
   if (secretName === undefined) return {};
   return { cert: entry(secretName, 'tls.crt'), key: entry(secretName, 'tls.key') };
 }
@@ -331,9 +339,9 @@ function getReferenceName(from: Fields | undefined, ...path: readonly string[]):
 }
 
 function getObject(from: Fields | undefined, ...path: readonly string[]): Fields | undefined {
-  let at: unknown = from;
-  for (const field of path) at = (at as Fields | undefined)?.[field] ?? undefined;
-  return typeof at === 'object' ? (at as Fields) : undefined;
+  let currentValue: unknown = from;
+  for (const field of path) currentValue = (currentValue as Fields | undefined)?.[field] ?? undefined;
+  return typeof currentValue === 'object' ? (currentValue as Fields) : undefined;
 }
 
 function getString(from: Fields | undefined, field: string): string | undefined {

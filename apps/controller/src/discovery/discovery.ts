@@ -4,7 +4,7 @@ import { type ControllerConfig, type Logger } from '@etcd-kloset/platform';
 import { hasKubeStatus } from '../errors.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
 import { type BackupTarget, type TargetSpec } from '../resources/backup-target.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { toClusterDefinition } from '../resources/target-schema.ts';
 import { findTargets, FOUND_BY, type DiscoveredTarget, type Skipped } from './find-targets.ts';
 
@@ -41,17 +41,17 @@ export class Discovery {
 
   async round(): Promise<void> {
     const management = this.#management;
-    const existing = management.targets.all();
-    if (existing === undefined) return;
+    const existingTargets = management.targets.all();
+    if (existingTargets === undefined) return;
     const discoveryResult = await findTargets(management.kube, this.#discover);
     const skippedObjects = [...discoveryResult.skipped];
-    for (const desired of discoveryResult.targets) {
+    for (const desiredTarget of discoveryResult.targets) {
       try {
-        await createOrUpdateTarget(management, existing, desired);
+        await createOrUpdateTarget(management, existingTargets, desiredTarget);
       } catch (error) {
         // A conflict means that another controller replica wrote the BackupTarget first.
         if (hasKubeStatus(error, 409)) continue;
-        const { namespace, name, labels } = desired.metadata;
+        const { namespace, name, labels } = desiredTarget.metadata;
         const kind = labels[FOUND_BY] as Skipped['kind'];
         skippedObjects.push({
           kind,
@@ -61,8 +61,8 @@ export class Discovery {
       }
     }
     const reportedSkips = new Set(this.#skippedObjects.map((each) => JSON.stringify(each)));
-    for (const each of skippedObjects.filter((entry) => !reportedSkips.has(JSON.stringify(entry))))
-      this.#log.warn('Discovery skipped a control plane.', { kubernetes: management.name, ...each });
+    for (const skippedObject of skippedObjects.filter((entry) => !reportedSkips.has(JSON.stringify(entry))))
+      this.#log.warn('Discovery skipped a control plane.', { kubernetes: management.name, ...skippedObject });
     this.#skippedObjects = skippedObjects;
   }
 }
@@ -73,11 +73,14 @@ async function createOrUpdateTarget(
   desired: DiscoveredTarget,
 ): Promise<void> {
   const { namespace, name } = desired.metadata;
-  const before = existing.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace);
-  if (before === undefined) await kube.create(resourcePath('backuptargets', { namespace }) + STRICT, desired);
-  else if (needsUpdate(before, desired))
-    await kube.replace(resourcePath('backuptargets', { namespace, name }) + STRICT, {
-      ...before,
+  const existingTarget = existing.find(
+    ({ metadata }) => metadata.name === name && metadata.namespace === namespace,
+  );
+  if (existingTarget === undefined)
+    await kube.create(buildResourcePath('backuptargets', { namespace }) + STRICT, desired);
+  else if (needsUpdate(existingTarget, desired))
+    await kube.replace(buildResourcePath('backuptargets', { namespace, name }) + STRICT, {
+      ...existingTarget,
       spec: desired.spec,
     });
 }

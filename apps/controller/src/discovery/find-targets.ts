@@ -44,28 +44,28 @@ export async function findTargets(
 ): Promise<{ targets: readonly DiscoveredTarget[]; skipped: readonly Skipped[] }> {
   const targets = new Map<string, DiscoveredTarget>();
   const skippedObjects: Skipped[] = [];
-  const failed = new Set<DiscoveredKind>();
+  const failedKinds = new Set<DiscoveredKind>();
   for (const { kind, selector, spec } of discover) {
     let objects: readonly ControlPlaneObject[];
     try {
       // This entry could match control planes that belong to the failed entry, and register them with the
       // wrong settings.
-      if (failed.has(kind) || (kind === 'statefulset' && failed.size > 0))
+      if (failedKinds.has(kind) || (kind === 'statefulset' && failedKinds.size > 0))
         throw new Error('an earlier entry in controller.discover failed');
       objects = await listControlPlanesOfKind(kube, kind, selector);
     } catch (error) {
-      failed.add(kind);
+      failedKinds.add(kind);
       skippedObjects.push({ kind, object: `every ${KINDS[kind].kind}`, reason: describeError(error) });
       continue;
     }
     for (const object of objects) {
       const builtTarget = buildTarget(kind, object, spec);
       const { namespace, name } = typeof builtTarget === 'string' ? object.metadata : builtTarget.metadata;
-      const place = [namespace, name].filter(Boolean).join('/');
-      if (targets.has(place)) continue;
+      const qualifiedName = [namespace, name].filter(Boolean).join('/');
+      if (targets.has(qualifiedName)) continue;
       if (typeof builtTarget === 'string')
-        skippedObjects.push({ kind, object: `${KINDS[kind].kind} ${place}`, reason: builtTarget });
-      else targets.set(place, builtTarget);
+        skippedObjects.push({ kind, object: `${KINDS[kind].kind} ${qualifiedName}`, reason: builtTarget });
+      else targets.set(qualifiedName, builtTarget);
     }
   }
   return { targets: [...targets.values()], skipped: skippedObjects };
@@ -103,8 +103,8 @@ function buildTarget(
   if (typeof location === 'string') return location;
   if (location.endpoints.length === 0) return 'it has no etcd members';
   const { name, uid } = object.metadata;
-  const { namespace, name: targetName = name, keys = [], ...where } = location;
-  const targetSpec = { ...where, ...spec } as unknown as TargetSpec;
+  const { namespace, name: targetName = name, keys = [], ...locationFields } = location;
+  const targetSpec = { ...locationFields, ...spec } as unknown as TargetSpec;
   return {
     apiVersion: `${GROUP}/${VERSION}`,
     kind: 'BackupTarget',

@@ -1,6 +1,6 @@
 import { hasKubeStatus, KubeApiError } from '../errors.ts';
 import { type KubeRequests } from './kube-client.ts';
-import { namespacedPath } from './workloads.ts';
+import { buildNamespacedPath } from './workloads.ts';
 
 const RBAC = 'rbac.authorization.k8s.io';
 
@@ -22,7 +22,7 @@ export async function bindRoles(
   let isBound = false;
   for (const role of roles) {
     try {
-      await kube.create(namespacedPath(`/apis/${RBAC}/v1`, 'rolebindings', namespace), {
+      await kube.create(buildNamespacedPath(`/apis/${RBAC}/v1`, 'rolebindings', namespace), {
         metadata: { name: `${role}-on-demand`, labels: { 'app.kubernetes.io/managed-by': 'etcd-kloset' } },
         roleRef: { apiGroup: RBAC, kind: 'ClusterRole', name: role },
         subjects: [{ apiGroup: RBAC, kind: 'User', name: review.status.userInfo.username }],

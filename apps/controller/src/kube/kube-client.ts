@@ -104,25 +104,25 @@ export class KubeClient {
   /** Lists all objects, following pagination. */
   async list<Item>(path: string, labelSelector?: string): Promise<KubeList<Item>> {
     const items: Item[] = [];
-    let next = '';
+    let continueToken = '';
     for (;;) {
       const query = new URLSearchParams({
         limit: String(PAGE_SIZE),
-        ...(next === '' ? {} : { continue: next }),
+        ...(continueToken === '' ? {} : { continue: continueToken }),
         ...(labelSelector === undefined ? {} : { labelSelector }),
       });
       const page = await this.get<KubeList<Item>>(`${path}?${query.toString()}`);
       items.push(...page.items);
-      next = page.metadata.continue ?? '';
-      if (next === '') return { metadata: page.metadata, items };
+      continueToken = page.metadata.continue ?? '';
+      if (continueToken === '') return { metadata: page.metadata, items };
     }
   }
 
   /** Closes the connections. A later request reopens them. */
   async close(): Promise<void> {
-    const last = this.#signedIn;
+    const lastSignIn = this.#signedIn;
     this.#signedIn = undefined;
-    await closeDispatcher(await last?.catch(() => undefined));
+    await closeDispatcher(await lastSignIn?.catch(() => undefined));
   }
 
   async #call<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
@@ -185,18 +185,18 @@ export class KubeClient {
   }
 
   async #signIn(): Promise<SignedIn> {
-    const last = this.#signedIn;
-    const cachedResult = await last?.catch(() => undefined);
+    const lastSignIn = this.#signedIn;
+    const cachedResult = await lastSignIn?.catch(() => undefined);
     if (cachedResult !== undefined && cachedResult.until > performance.now()) return cachedResult;
-    if (last === this.#signedIn) {
-      this.#signedIn = this.#newSignIn();
+    if (lastSignIn === this.#signedIn) {
+      this.#signedIn = this.#startSignIn();
       // Close the previous connections only after their running requests have finished or timed out.
       setTimeout(() => void closeDispatcher(cachedResult), TIMEOUT_MS).unref();
     }
     return this.#signedIn!;
   }
 
-  async #newSignIn(): Promise<SignedIn> {
+  async #startSignIn(): Promise<SignedIn> {
     const config = this.#kubeconfig.current();
     const server = config.getCurrentCluster()?.server.replace(/\/$/, '');
     if (server === undefined)
@@ -220,8 +220,8 @@ export class KubeClient {
  */
 async function authenticate(config: KubeConfig, request: RequestContext): Promise<void> {
   try {
-    const timedOut = (): Error => new Error(`no credentials within ${TIMEOUT_MS / 1000} s`);
-    await withTimeout(config.applySecurityAuthentication(request), TIMEOUT_MS, timedOut);
+    const timeoutError = (): Error => new Error(`no credentials within ${TIMEOUT_MS / 1000} s`);
+    await withTimeout(config.applySecurityAuthentication(request), TIMEOUT_MS, timeoutError);
   } catch (cause) {
     throw new ControllerError(
       'controller.bad-kubeconfig',

@@ -60,7 +60,7 @@ function applyTokenFile(config: KubeConfig, text: string, folder: string): void 
   Object.assign(user, { token: readFileSync(path.resolve(folder, tokenFile), 'utf8').trim() });
 }
 
-export function fixedKubeconfig(config: KubeConfig): KubeconfigSource {
+export function createFixedKubeconfig(config: KubeConfig): KubeconfigSource {
   return { current: () => config, invalidate: () => undefined };
 }
 
@@ -81,5 +81,5 @@ export function findKubeconfig(file: string | undefined, env = process.env): Kub
     );
   const config = new KubeConfig();
   config.loadFromCluster();
-  return fixedKubeconfig(config);
+  return createFixedKubeconfig(config);
 }

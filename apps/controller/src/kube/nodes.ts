@@ -44,20 +44,20 @@ export function acceptsPod(node: Node, pod: PodSpec): boolean {
 
 export function toleratesTaints({ spec }: Node, { tolerations = [] }: PodSpec): boolean {
   return (spec?.taints ?? []).every((taint) => {
-    const tolerates = ({ key = '', operator, value = '', effect = '' }: Toleration): boolean =>
+    const toleratesTaint = ({ key = '', operator, value = '', effect = '' }: Toleration): boolean =>
       ['', taint.key].includes(key) &&
       ['', taint.effect].includes(effect) &&
       (operator === 'Exists' || value === (taint.value ?? ''));
-    return taint.effect === 'PreferNoSchedule' || tolerations.some(tolerates);
+    return taint.effect === 'PreferNoSchedule' || tolerations.some(toleratesTaint);
   });
 }
 
 /** Without terms, every node matches. */
 export function matchesTerms({ metadata }: Node, terms: readonly NodeSelectorTerm[] | undefined): boolean {
-  const matches = ({ matchExpressions, matchFields = [] }: NodeSelectorTerm): boolean =>
+  const matchesTerm = ({ matchExpressions, matchFields = [] }: NodeSelectorTerm): boolean =>
     matchesSelector(metadata.labels, { matchExpressions }) &&
     matchFields.every((each) => meetsRequirement(metadata.name, each));
-  return terms?.some(matches) ?? true;
+  return terms?.some(matchesTerm) ?? true;
 }
 
 export function matchesSelector(

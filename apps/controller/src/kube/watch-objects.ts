@@ -26,7 +26,7 @@ export function watchObjects<Item extends KubeObject>(
 ): WatchedObjects<Item> {
   const stop = new AbortController();
   let isListed = false;
-  const list = async (): Promise<{ items: Item[]; metadata: object }> => {
+  const listObjects = async (): Promise<{ items: Item[]; metadata: object }> => {
     const { items, metadata } = await kube.list<Item>(path);
     // Wait until the informer has stored the items, or the cache would briefly look empty. `onChange` is
     // called here because an empty list emits no events.
@@ -41,7 +41,7 @@ export function watchObjects<Item extends KubeObject>(
   watch.watch = (...args) => kube.watch(...args);
   // The library's types declare timestamps as `Date` and all fields as optional, but the informer passes
   // plain JSON through.
-  const informer = new ListWatch(path, watch, list as never, false);
+  const informer = new ListWatch(path, watch, listObjects as never, false);
   const generations = new Map<string, number>();
   informer.on('delete', (object) => {
     generations.delete((object as KubeObject).metadata.uid!);

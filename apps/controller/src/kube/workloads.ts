@@ -198,21 +198,21 @@ const COLLECTIONS = {
 } as const;
 
 /** Returns the API path of a collection, or of one object if `name` is given. */
-export function objectPath(kind: keyof typeof COLLECTIONS, namespace: string, name?: string): string {
+export function buildObjectPath(kind: keyof typeof COLLECTIONS, namespace: string, name?: string): string {
   const [api, plural] = COLLECTIONS[kind];
-  return namespacedPath(api, plural, namespace, name);
+  return buildNamespacedPath(api, plural, namespace, name);
 }
 
-export function namespacedPath(api: string, plural: string, namespace: string, name?: string): string {
+export function buildNamespacedPath(api: string, plural: string, namespace: string, name?: string): string {
   const collection = `${api}/namespaces/${encodeURIComponent(namespace)}/${plural}`;
   return name === undefined ? collection : `${collection}/${encodeURIComponent(name)}`;
 }
 
-export function namespacePath(name: string): string {
+export function buildNamespacePath(name: string): string {
   return `/api/v1/namespaces/${encodeURIComponent(name)}`;
 }
 
-export function volumePath(name: string): string {
+export function buildVolumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
 }
 

@@ -1,7 +1,7 @@
 /* Checked against openshift/hypershift of August 2026: hostedcluster_controller.go, and the assets of the control-plane operator. */
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { namespacedPath, type StatefulSet } from '../kube/workloads.ts';
+import { buildNamespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type Pause } from '../resources/restore-run.ts';
 import { unsupportedFailure } from '../restore-failure.ts';
 import { findOwner, findWorkloads, type ProductSteps } from './product-steps.ts';
@@ -24,18 +24,18 @@ export async function planHyperShiftRestore(
   locate: (controlPlane: KubeObject) => Connection | string,
 ): Promise<ProductSteps> {
   const namespace = set.metadata.namespace!;
-  const controlPlanePath = namespacedPath(API, 'hostedcontrolplanes', namespace, findOwner(set)!.name);
+  const controlPlanePath = buildNamespacedPath(API, 'hostedcontrolplanes', namespace, findOwner(set)!.name);
   const controlPlane = await kube.get<Pausable>(controlPlanePath);
-  const [home = '', name = ''] =
+  const [clusterNamespace = '', name = ''] =
     controlPlane.metadata.annotations?.['hypershift.openshift.io/cluster']?.split('/') ?? [];
   // The annotation is the namespace's own claim. HyperShift derives the namespace's name from the HostedCluster, which proves it.
-  if (namespace !== `${home}-${name.replaceAll('.', '-')}`) {
+  if (namespace !== `${clusterNamespace}-${name.replaceAll('.', '-')}`) {
     throw unsupportedFailure(
       `The HostedControlPlane ${controlPlane.metadata.name} does not name the HostedCluster of this namespace, so HyperShift cannot be paused.`,
     );
   }
-  const clusterPath = namespacedPath(API, 'hostedclusters', home, name);
-  const pause = (kind: string, path: string, { metadata, spec }: Pausable): Pause => ({
+  const clusterPath = buildNamespacedPath(API, 'hostedclusters', clusterNamespace, name);
+  const buildPause = (kind: string, path: string, { metadata, spec }: Pausable): Pause => ({
     object: `${kind} ${metadata.namespace!}/${metadata.name}`,
     path,
     field: ['spec', 'pausedUntil'],
@@ -45,8 +45,8 @@ export async function planHyperShiftRestore(
   const location = locate(controlPlane);
   return {
     pauses: [
-      pause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),
-      pause('HostedControlPlane', controlPlanePath, controlPlane),
+      buildPause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),
+      buildPause('HostedControlPlane', controlPlanePath, controlPlane),
     ],
     clients: await findWorkloads(
       kube,

@@ -2,7 +2,7 @@
 import { hasKubeStatus } from '../errors.ts';
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { namespacedPath, type StatefulSet } from '../kube/workloads.ts';
+import { buildNamespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type RestoreSpec } from '../resources/restore-run.ts';
 import { notAllowedFailure, unsupportedFailure } from '../restore-failure.ts';
 import { findWorkloads, type ProductSteps } from './product-steps.ts';
@@ -65,14 +65,14 @@ export async function planKamajiTenantRestore(
   locate: LocateDataStore,
 ): Promise<ProductSteps & { readonly prefix: string }> {
   const tenant = await kube.find<TenantControlPlane>(
-    namespacedPath(API, 'tenantcontrolplanes', namespace, name),
+    buildNamespacedPath(API, 'tenantcontrolplanes', namespace, name),
   );
   const localDataStores = new Map<string, readonly string[]>();
-  for (const each of tenant === undefined ? [] : listTenantStores(tenant)) {
-    const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(each)}`);
+  for (const tenantStore of tenant === undefined ? [] : listTenantStores(tenant)) {
+    const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(tenantStore)}`);
     const location = dataStore && locate(dataStore);
     if (typeof location === 'object' && location.namespace === runNamespace)
-      localDataStores.set(each, location.endpoints);
+      localDataStores.set(tenantStore, location.endpoints);
   }
   if (tenant === undefined || localDataStores.size === 0) {
     throw notAllowedFailure(
@@ -83,16 +83,16 @@ export async function planKamajiTenantRestore(
     throw unsupportedFailure(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
-  const restored = [...localDataStores].flatMap(([each, endpoints]) =>
+  const restoredDataStores = [...localDataStores].flatMap(([each, endpoints]) =>
     endpoints.some(isTargetEndpoint) ? [each] : [],
   );
-  if (restored.length === 0) {
+  if (restoredDataStores.length === 0) {
     throw unsupportedFailure(
       "The BackupTarget has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.",
     );
   }
-  await requireOwnPrefix(kube, tenant, restored);
-  return { ...(await planStop(kube, [tenant], restored)), prefix: formatPrefix(tenant) };
+  await requireOwnPrefix(kube, tenant, restoredDataStores);
+  return { ...(await planStop(kube, [tenant], restoredDataStores)), prefix: formatPrefix(tenant) };
 }
 
 function listTenantStores({ spec, status }: TenantControlPlane): string[] {
@@ -145,7 +145,7 @@ async function planStop(
     }),
     pauses: tenants.map(({ metadata: { namespace = '', name, annotations } }) => ({
       object: `TenantControlPlane ${namespace}/${name}`,
-      path: namespacedPath(API, 'tenantcontrolplanes', namespace, name),
+      path: buildNamespacedPath(API, 'tenantcontrolplanes', namespace, name),
       field: ['metadata', 'annotations', PAUSED],
       value: 'true',
       previous: annotations?.[PAUSED],

@@ -1,6 +1,6 @@
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { objectPath, type Workload } from '../kube/workloads.ts';
+import { buildObjectPath, type Workload } from '../kube/workloads.ts';
 import { type Connection, type Pause, type Scalable } from '../resources/restore-run.ts';
 
 /** What a product needs besides the restore of its etcd. */
@@ -35,7 +35,7 @@ export async function findWorkloads(
 ): Promise<Scalable[]> {
   const workloads: Scalable[] = [];
   for (const { kind, namespace, name } of requestedWorkloads) {
-    const workload = await kube.find<Workload>(objectPath(kind, namespace, name));
+    const workload = await kube.find<Workload>(buildObjectPath(kind, namespace, name));
     if (workload !== undefined) workloads.push({ kind, namespace, name, replicas: workload.spec.replicas });
   }
   return workloads;

@@ -16,7 +16,7 @@ export type NewCondition = Pick<Condition, 'type' | 'status' | 'reason' | 'messa
  * Builds the condition that tells kstatus (used by Helm and Flux) that a resource is in progress or has
  * failed. A resource in its desired state has neither `Reconciling` nor `Stalled`.
  */
-export function progressCondition(
+export function buildProgressCondition(
   type: 'Reconciling' | 'Stalled',
   { reason, message }: Pick<NewCondition, 'reason' | 'message'>,
 ): NewCondition {
@@ -37,13 +37,13 @@ export function withTransitionTimes(
   time = new Date(),
 ): Condition[] {
   return now.map((condition) => {
-    const last = before.find(({ type }) => type === condition.type);
+    const previousCondition = before.find(({ type }) => type === condition.type);
     return {
       ...condition,
       message: condition.message.slice(0, LONGEST_MESSAGE),
       lastTransitionTime:
-        last?.status === condition.status
-          ? last.lastTransitionTime
+        previousCondition?.status === condition.status
+          ? previousCondition.lastTransitionTime
           : time.toISOString().replace(/\.\d+Z$/, 'Z'),
       ...(metadata.generation === undefined ? {} : { observedGeneration: metadata.generation }),
     };

@@ -72,6 +72,11 @@ export function buildCrd(
   };
 }
 
-export function printerColumn(name: string, type: string, jsonPath: string, description?: string): object {
+export function buildPrinterColumn(
+  name: string,
+  type: string,
+  jsonPath: string,
+  description?: string,
+): object {
   return { name, type, jsonPath, ...(description === undefined ? {} : { description }) };
 }

@@ -1,7 +1,7 @@
 import { configurationJsonSchema } from '@etcd-kloset/platform';
 import {
   buildCrd,
-  printerColumn,
+  buildPrinterColumn,
   CONDITIONS,
   integer,
   object,
@@ -10,34 +10,34 @@ import {
   time,
 } from './crd-schema.ts';
 import { toStructuralSchema, withDescriptions } from './structural-schema.ts';
-import { DEFINITION, type Schema, defaultSecretKey, withSecretReferences } from './target-schema.ts';
+import { DEFINITION, type Schema, getDefaultSecretKey, withSecretReferences } from './target-schema.ts';
 
 /**
  * Builds the CRDs of BackupTarget and BackupRun. The BackupTarget spec is derived from the API's cluster
  * schema.
  */
-export function customResources(): object[] {
+export function buildCustomResources(): object[] {
   return [
-    buildCrd('BackupTarget', 'backuptargets', targetSpec(), TARGET_STATUS, [
-      printerColumn('Store', 'string', '.spec.store'),
-      printerColumn('Ready', 'string', conditionPath('Ready', 'status')),
+    buildCrd('BackupTarget', 'backuptargets', buildTargetSpec(), TARGET_STATUS, [
+      buildPrinterColumn('Store', 'string', '.spec.store'),
+      buildPrinterColumn('Ready', 'string', buildConditionPath('Ready', 'status')),
       // wording: released
-      printerColumn('Objective', 'string', '.status.objective'),
+      buildPrinterColumn('Objective', 'string', '.status.objective'),
       // wording: released
-      printerColumn('Proven', 'date', '.status.newestProven.time', 'Age of the newest verified backup.'),
-      printerColumn('Revision', 'integer', '.status.newestProven.revision'),
-      printerColumn('Drill', 'string', '.status.drill.result'),
-      printerColumn('Drilled', 'date', '.status.drill.time'),
-      { ...printerColumn('Message', 'string', conditionPath('Ready', 'message')), priority: 1 },
+      buildPrinterColumn('Proven', 'date', '.status.newestProven.time', 'Age of the newest verified backup.'),
+      buildPrinterColumn('Revision', 'integer', '.status.newestProven.revision'),
+      buildPrinterColumn('Drill', 'string', '.status.drill.result'),
+      buildPrinterColumn('Drilled', 'date', '.status.drill.time'),
+      { ...buildPrinterColumn('Message', 'string', buildConditionPath('Ready', 'message')), priority: 1 },
     ]),
     buildCrd('BackupRun', 'backupruns', RUN_SPEC, RUN_STATUS, [
-      printerColumn('Target', 'string', '.spec.target'),
-      printerColumn('Type', 'string', '.spec.type'),
-      printerColumn('Phase', 'string', '.status.phase'),
-      printerColumn('Snapshot', 'string', '.status.snapshot'),
-      printerColumn('Proof', 'string', '.status.proof'),
-      { ...printerColumn('Message', 'string', '.status.error.message'), priority: 1 },
-      printerColumn('Age', 'date', '.metadata.creationTimestamp'),
+      buildPrinterColumn('Target', 'string', '.spec.target'),
+      buildPrinterColumn('Type', 'string', '.spec.type'),
+      buildPrinterColumn('Phase', 'string', '.status.phase'),
+      buildPrinterColumn('Snapshot', 'string', '.status.snapshot'),
+      buildPrinterColumn('Proof', 'string', '.status.proof'),
+      { ...buildPrinterColumn('Message', 'string', '.status.error.message'), priority: 1 },
+      buildPrinterColumn('Age', 'date', '.metadata.creationTimestamp'),
     ]),
   ];
 }
@@ -83,14 +83,14 @@ const ATTACH: Schema = {
   ),
 };
 
-export function targetSpec(): Schema {
+export function buildTargetSpec(): Schema {
   const spec = withSecretReferences(
     toStructuralSchema(withDescriptions(DEFINITION, getConfiguredClusterSchema())),
     (field) =>
       object(
         {
           secretName: SECRET_NAME,
-          key: { ...text('The key of the entry in the Secret.'), default: defaultSecretKey(field) },
+          key: { ...text('The key of the entry in the Secret.'), default: getDefaultSecretKey(field) },
         },
         { required: ['secretName'] },
       ),
@@ -170,7 +170,7 @@ const RUN_STATUS = object({
   conditions: CONDITIONS,
 });
 
-function conditionPath(type: string, field: string): string {
+function buildConditionPath(type: string, field: string): string {
   return `.status.conditions[?(@.type=="${type}")].${field}`;
 }
 

@@ -1,7 +1,7 @@
 import { GROUP } from './api-group.ts';
 import {
   buildCrd,
-  printerColumn,
+  buildPrinterColumn,
   CONDITIONS,
   integer,
   object,
@@ -9,7 +9,7 @@ import {
   text,
   time,
 } from './crd-schema.ts';
-import { targetSpec } from './custom-resources.ts';
+import { buildTargetSpec } from './custom-resources.ts';
 import { ADMISSION_POLICY, APPROVED_BY, APPROVED_PLAN } from './restore-run.ts';
 import { type Schema } from './target-schema.ts';
 
@@ -17,32 +17,32 @@ import { type Schema } from './target-schema.ts';
 export function restoreRunResources(): object[] {
   return [
     buildCrd('RestoreRun', 'restoreruns', restoreSpec(), STATUS, [
-      printerColumn('From', 'string', '.spec.from.cluster'),
-      printerColumn('Phase', 'string', '.status.phase'),
-      printerColumn('Plan', 'string', '.status.plan.id'),
-      printerColumn('Outcome', 'string', '.status.outcome'),
-      printerColumn('Age', 'date', '.metadata.creationTimestamp'),
-      printerColumn('Message', 'string', '.status.message'),
+      buildPrinterColumn('From', 'string', '.spec.from.cluster'),
+      buildPrinterColumn('Phase', 'string', '.status.phase'),
+      buildPrinterColumn('Plan', 'string', '.status.plan.id'),
+      buildPrinterColumn('Outcome', 'string', '.status.outcome'),
+      buildPrinterColumn('Age', 'date', '.metadata.creationTimestamp'),
+      buildPrinterColumn('Message', 'string', '.status.message'),
     ]),
-    ...admissionPolicy(),
+    ...buildAdmissionPolicy(),
   ];
 }
 
-const objectName = (description: string): Schema => ({
+const objectNameSchema = (description: string): Schema => ({
   ...text(description),
   pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$',
   maxLength: 253,
 });
-const list = (items: Schema, description: string): Schema => ({ type: 'array', description, items });
-const record = (description: string, properties: Record<string, Schema> = {}): Schema =>
+const listSchema = (items: Schema, description: string): Schema => ({ type: 'array', description, items });
+const openObjectSchema = (description: string, properties: Record<string, Schema> = {}): Schema =>
   object(properties, { description, 'x-kubernetes-preserve-unknown-fields': true });
-const rules = (...entries: readonly (readonly [rule: string, message: string])[]): object => ({
+const buildValidationRules = (...entries: readonly (readonly [rule: string, message: string])[]): object => ({
   'x-kubernetes-validations': entries.map(([rule, message]) => ({ rule, message })),
 });
 
 function restoreSpec(): Schema {
-  const { tls, auth } = targetSpec().properties!;
-  const from = object(
+  const { tls, auth } = buildTargetSpec().properties!;
+  const sourceSchema = object(
     {
       cluster: {
         ...text(
@@ -75,35 +75,38 @@ function restoreSpec(): Schema {
     },
     {
       required: ['cluster'],
-      ...rules(['!(has(self.time) && has(self.revision))', 'give either a time or a revision']),
+      ...buildValidationRules([
+        '!(has(self.time) && has(self.revision))',
+        'give either a time or a revision',
+      ]),
     },
   );
   const client = object(
     {
       kind: { ...text(), enum: ['Deployment', 'StatefulSet'], default: 'Deployment' },
-      name: objectName('Its name.'),
+      name: objectNameSchema('Its name.'),
     },
     { required: ['name'] },
   );
   const destinationSchema = object(
     {
-      statefulSet: objectName('Replaces the volumes of this etcd StatefulSet.'),
+      statefulSet: objectNameSchema('Replaces the volumes of this etcd StatefulSet.'),
       prefix: {
         ...text('Replaces the keys with this prefix in a shared etcd. It must end with a slash.'),
         pattern: '^.+/$',
         maxLength: 1000,
       },
       tenantControlPlane: object(
-        { namespace: objectName('Its namespace.'), name: objectName('Its name.') },
+        { namespace: objectNameSchema('Its namespace.'), name: objectNameSchema('Its name.') },
         { description: 'Replaces the keys of this Kamaji tenant.', required: ['namespace', 'name'] },
       ),
-      target: objectName(
+      target: objectNameSchema(
         'The BackupTarget that says how to connect to the destination. Default: the one that from.cluster names.',
       ),
       tls: { ...tls, description: 'Certificates for the destination, instead of those of the BackupTarget.' },
       auth: { ...auth, description: 'A user for the destination, instead of that of the BackupTarget.' },
       clients: {
-        ...list(
+        ...listSchema(
           client,
           'The workloads of this namespace to stop during the restore. Default for a StatefulSet: those that name its endpoints.',
         ),
@@ -128,7 +131,7 @@ function restoreSpec(): Schema {
         maxLength: 1000,
       },
     },
-    rules(
+    buildValidationRules(
       [
         '[has(self.statefulSet), has(self.prefix), has(self.tenantControlPlane)].exists_one(given, given)',
         'give exactly one of statefulSet, prefix and tenantControlPlane',
@@ -150,8 +153,11 @@ function restoreSpec(): Schema {
     default: 900,
   };
   return object(
-    { from, into: destinationSchema, stepTimeoutSeconds },
-    { required: ['from', 'into'], ...rules(['self == oldSelf', 'is immutable: create a new RestoreRun']) },
+    { from: sourceSchema, into: destinationSchema, stepTimeoutSeconds },
+    {
+      required: ['from', 'into'],
+      ...buildValidationRules(['self == oldSelf', 'is immutable: create a new RestoreRun']),
+    },
   );
 }
 
@@ -162,21 +168,26 @@ const STATUS = object({
     default: 'Pending',
   },
   message: text('What the run waits for, or how it ended.'),
-  plan: record('What the restore will do.', {
+  plan: openObjectSchema('What the restore will do.', {
     id: text('The value for the approval.'),
     summary: text('The plan as text, or why the run was refused.'),
   }),
   approval: object({ plan: text(), by: text('The Kubernetes user who approved the plan.'), at: time() }),
-  steps: list(
+  steps: listSchema(
     object({ name: text(), startedAt: time(), finishedAt: time(), message: text() }),
     'The step that failed, if any, and last the current step. The events list all steps.',
   ),
-  volumes: list(
-    record('The old and the restored PersistentVolume of a member.'),
+  volumes: listSchema(
+    openObjectSchema('The old and the restored PersistentVolume of a member.'),
     'The volumes that are swapped.',
   ),
-  releasedVolumes: list(text(), 'The PersistentVolumes that have no claim at the end. They stay on Retain.'),
-  safetyBackup: record('The backup from after the clients were stopped. Restoring it reverses the run.'),
+  releasedVolumes: listSchema(
+    text(),
+    'The PersistentVolumes that have no claim at the end. They stay on Retain.',
+  ),
+  safetyBackup: openObjectSchema(
+    'The backup from after the clients were stopped. Restoring it reverses the run.',
+  ),
   state: text("The controller's own record of an active run."),
   outcome: text('Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'),
   downtimeSeconds: integer('The time from stopping the clients until they were ready again.'),
@@ -185,12 +196,12 @@ const STATUS = object({
   conditions: CONDITIONS,
 });
 
-function admissionPolicy(): object[] {
+function buildAdmissionPolicy(): object[] {
   const header = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: ADMISSION_POLICY } };
-  const annotation = (from: string, key: string): string =>
+  const buildAnnotationExpression = (from: string, key: string): string =>
     `${from}.metadata.?annotations[?'${key}'].orValue('')`;
   const hasChanged = (key: string): string =>
-    `${annotation('object', key)} != (oldObject == null ? '' : ${annotation('oldObject', key)})`;
+    `${buildAnnotationExpression('object', key)} != (oldObject == null ? '' : ${buildAnnotationExpression('oldObject', key)})`;
   const resourceRules = [
     {
       apiGroups: [GROUP],
@@ -200,10 +211,10 @@ function admissionPolicy(): object[] {
     },
   ];
   const variables = [
-    { name: 'approver', expression: annotation('object', APPROVED_BY) },
+    { name: 'approver', expression: buildAnnotationExpression('object', APPROVED_BY) },
     {
       name: 'isApproval',
-      expression: `(${hasChanged(APPROVED_PLAN)} || ${hasChanged(APPROVED_BY)}) && ${annotation('object', APPROVED_PLAN)} + variables.approver != ''`,
+      expression: `(${hasChanged(APPROVED_PLAN)} || ${hasChanged(APPROVED_BY)}) && ${buildAnnotationExpression('object', APPROVED_PLAN)} + variables.approver != ''`,
     },
   ];
   const validations = [

@@ -32,7 +32,7 @@ const DEFAULT_SECRET_KEYS: Readonly<Record<string, string>> = {
   key: 'tls.key',
 };
 
-export function defaultSecretKey(field: string): string {
+export function getDefaultSecretKey(field: string): string {
   return DEFAULT_SECRET_KEYS[field] ?? field;
 }
 
@@ -90,7 +90,7 @@ function resolveSecretReferenceFields(
     const value = fields[field];
     if (value === undefined || value === null) continue;
     if (FILE.test(key)) {
-      const { secretName, key: entry = defaultSecretKey(field) } = value as Partial<SecretEntry>;
+      const { secretName, key: entry = getDefaultSecretKey(field) } = value as Partial<SecretEntry>;
       resolvedFields[key] = resolveReference({ field, secretName: secretName ?? '', key: entry });
     } else {
       resolvedFields[key] =

@@ -1,6 +1,6 @@
 import { KubeApiError } from '../errors.ts';
 import { type KubeRequests } from '../kube/kube-client.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { ADMISSION_POLICY, APPROVED_BY, type RestoreRun } from '../resources/restore-run.ts';
 
 /**
@@ -11,9 +11,11 @@ export async function isAdmissionPolicyEnforced(
   kube: KubeRequests,
   { metadata: { namespace, name } }: RestoreRun,
 ): Promise<boolean> {
-  const forged = { metadata: { annotations: { [APPROVED_BY]: `policy-check-${crypto.randomUUID()}` } } };
+  const forgedApproval = {
+    metadata: { annotations: { [APPROVED_BY]: `policy-check-${crypto.randomUUID()}` } },
+  };
   try {
-    await kube.patch(`${resourcePath('restoreruns', { namespace, name })}?dryRun=All`, forged);
+    await kube.patch(`${buildResourcePath('restoreruns', { namespace, name })}?dryRun=All`, forgedApproval);
     return false;
   } catch (error) {
     if (

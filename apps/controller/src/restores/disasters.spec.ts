@@ -1,5 +1,5 @@
 import { type JobView } from '../api/kloset-api.ts';
-import { objectPath, type Pod, volumePath } from '../kube/workloads.ts';
+import { buildObjectPath, type Pod, buildVolumePath } from '../kube/workloads.ts';
 import { type RestoreRun } from '../resources/restore-run.ts';
 import { expandStatus } from './published-status.ts';
 import { addSecret, ETCD, NAMESPACE, setNode, TARGET } from './spec-support/control-planes.ts';
@@ -8,7 +8,7 @@ import { currentStep, ManagementCluster, runPath } from './spec-support/manageme
 import { STUCK } from './spec-support/memory-controllers.ts';
 
 const isIn = (step: string) => (run: RestoreRun) => currentStep(run) === step;
-const podPath = (name: string): string => objectPath('Pod', NAMESPACE, name);
+const podPath = (name: string): string => buildObjectPath('Pod', NAMESPACE, name);
 const RETRYING: Partial<JobView> = {
   state: 'delayed',
   error: { code: 'etcd.unreachable', message: 'etcd is down.' },
@@ -96,7 +96,7 @@ describe('new volumes that share a zone', () => {
     const cluster = new ManagementCluster('StatefulSet');
     const place = (volume: string, zone: string): unknown => {
       const matchExpressions = [{ key: 'topology.kubernetes.io/zone', operator: 'In', values: [zone] }];
-      return cluster.kube.apply(volumePath(volume), {
+      return cluster.kube.apply(buildVolumePath(volume), {
         spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } },
       });
     };

@@ -1,6 +1,12 @@
 import { type RestoreTask } from '@etcd-kloset/kubernetes';
 import { KubeApiError } from '../errors.ts';
-import { type Claim, objectPath, type Volume, volumePath, type Workload } from '../kube/workloads.ts';
+import {
+  type Claim,
+  buildObjectPath,
+  type Volume,
+  buildVolumePath,
+  type Workload,
+} from '../kube/workloads.ts';
 import { type RestoreRun } from '../resources/restore-run.ts';
 import { ETCD, HOSTED_CLUSTER, NAMESPACE } from './spec-support/control-planes.ts';
 import { expectOutcome } from './spec-support/expect-outcome.ts';
@@ -214,7 +220,7 @@ describe('a failed RestoreRun', () => {
   it('never takes a volume that another namespace has claimed in the meantime', async () => {
     const cluster = await approveRun();
     await cluster.drive({ until: isIn('SwapVolumes') });
-    const path = volumePath(cluster.run.status!.volumes![1]!.restored.name);
+    const path = buildVolumePath(cluster.run.status!.volumes![1]!.restored.name);
     const claimRef = { namespace: 'other', name: 'data', uid: 'other-claim' };
     cluster.kube.apply(path, { spec: { claimRef } });
     await cluster.drive({ until: isIn('KeepNewVolumes') });
@@ -247,7 +253,7 @@ describe('a RestoreRun', () => {
   it('restores a StatefulSet that has lost a claim', async () => {
     const cluster = new ManagementCluster('HyperShift');
     cluster.loseClaim('etcd-1');
-    const claim = objectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1');
+    const claim = buildObjectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1');
     cluster.kube.apply(claim, { spec: { volumeName: 'lost' } });
     await cluster.startRun();
     await cluster.drive();

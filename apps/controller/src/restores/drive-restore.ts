@@ -3,7 +3,7 @@ import { describeError } from '@etcd-kloset/errors';
 import { type Logger } from '@etcd-kloset/platform';
 import { hasKubeStatus } from '../errors.ts';
 import { type KubeRequests } from '../kube/kube-client.ts';
-import { GROUP, resourcePath } from '../resources/api-group.ts';
+import { GROUP, buildResourcePath } from '../resources/api-group.ts';
 import {
   ADMISSION_POLICY,
   APPROVED_BY,
@@ -73,8 +73,8 @@ function findApprover({ metadata: { annotations = {} }, status }: RestoreRun): s
  */
 export async function driveRestore(options: DriveOptions, knownRun: RestoreRun): Promise<void> {
   const { kube, signal } = options;
-  const path = resourcePath('restoreruns', knownRun.metadata);
-  const reread = async (): Promise<RestoreRun | undefined> => {
+  const path = buildResourcePath('restoreruns', knownRun.metadata);
+  const rereadRun = async (): Promise<RestoreRun | undefined> => {
     const run = await kube.find<RestoreRun>(path);
     return run !== undefined && run.metadata.uid === knownRun.metadata.uid && needsWork(run)
       ? expandStatus(run)
@@ -83,7 +83,7 @@ export async function driveRestore(options: DriveOptions, knownRun: RestoreRun):
   const lock = new NamespaceLock(kube, knownRun, options.identity);
   let isPolicyChecked = false;
   /** Returns the status of a run that has to wait, or undefined if its plan may be executed. */
-  const prepare = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
+  const prepareRun = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
     isPolicyChecked ||= await isAdmissionPolicyEnforced(kube, run);
     if (!isPolicyChecked) return withMessage(run, NO_POLICY);
     if (run.status?.plan !== undefined) return undefined;
@@ -91,13 +91,13 @@ export async function driveRestore(options: DriveOptions, knownRun: RestoreRun):
     return (await lock.isAnotherRunActive()) ? withMessage(run, NOT_ITS_TURN) : publishPlan(options, run);
   };
   try {
-    for (let run; !signal.aborted && (run = await reread()) !== undefined;) {
+    for (let run; !signal.aborted && (run = await rereadRun()) !== undefined;) {
       if (!isRestoreActive(run) && (isRestoreFinished(run) || run.metadata.deletionTimestamp !== undefined)) {
         await lock.release();
         await setFinalizer(kube, run, false);
         return;
       }
-      const waitingStatus = await prepare(run);
+      const waitingStatus = await prepareRun(run);
       if (waitingStatus !== undefined) {
         await saveStatus(kube, run, waitingStatus);
         return;
@@ -186,15 +186,16 @@ async function publishPlan(options: DriveOptions, run: RestoreRun): Promise<Rest
   const { status = { phase: 'Pending' } } = run;
   try {
     const plan = await planRestore(options, run);
-    const changed = status.plan === undefined ? '' : 'The destination has changed since the last plan. ';
+    const changeNotice = status.plan === undefined ? '' : 'The destination has changed since the last plan. ';
     return {
       phase: 'AwaitingApproval',
       plan,
-      message: `${changed}Read status.plan.summary, and approve the plan ${plan.id}.`,
+      message: `${changeNotice}Read status.plan.summary, and approve the plan ${plan.id}.`,
     };
-  } catch (thrown) {
-    const error = classifyFailure(thrown);
-    if (error === undefined) return { ...status, message: `${PLANNING_FAILED}: ${describeError(thrown)}` };
+  } catch (caughtError) {
+    const error = classifyFailure(caughtError);
+    if (error === undefined)
+      return { ...status, message: `${PLANNING_FAILED}: ${describeError(caughtError)}` };
     return {
       ...status,
       error,
@@ -211,7 +212,7 @@ async function setFinalizer(kube: KubeRequests, { metadata }: RestoreRun, isSet:
     ...(metadata.finalizers ?? []).filter((each) => each !== FINALIZER),
     ...(isSet ? [FINALIZER] : []),
   ];
-  await kube.patch(resourcePath('restoreruns', metadata), {
+  await kube.patch(buildResourcePath('restoreruns', metadata), {
     metadata: { finalizers, resourceVersion: metadata.resourceVersion },
   });
 }

@@ -1,5 +1,5 @@
 import { KubeApiError } from '../errors.ts';
-import { objectPath, type Volume } from '../kube/workloads.ts';
+import { buildObjectPath, type Volume } from '../kube/workloads.ts';
 import { type RestoreRun } from '../resources/restore-run.ts';
 import { ETCD, NAMESPACE } from './spec-support/control-planes.ts';
 import { expectOutcome } from './spec-support/expect-outcome.ts';
@@ -168,7 +168,7 @@ describe('the swap of the volumes', () => {
   it('stops a client again that another program starts on unverified data', async () => {
     const cluster = new ManagementCluster('HyperShift');
     await cluster.startRun();
-    const client = objectPath('Deployment', NAMESPACE, 'kube-apiserver');
+    const client = buildObjectPath('Deployment', NAMESPACE, 'kube-apiserver');
     const scaledIn: string[] = [];
     const intercept: Interceptor = ({ method, path, isWrite }, send) => {
       const step = cluster.run.status!.steps?.at(-1)!.name;
@@ -187,7 +187,7 @@ describe('the swap of the volumes', () => {
       (cluster) => {
         // The member's claim stays pending until etcd is stopped, because the volume that it names does not exist.
         cluster.loseClaim('etcd-1');
-        const claim = objectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1');
+        const claim = buildObjectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1');
         cluster.kube.apply(claim, { spec: { volumeName: 'lost' } });
       },
       (cluster, send) => {

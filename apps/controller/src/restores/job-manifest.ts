@@ -40,7 +40,7 @@ interface JobManifest {
 }
 
 /** The name of a Job, and of the Secret with its ticket. It fits the 63 characters of a label. */
-export function nameJob({ run, plan }: PlanContext, suffix: string): string {
+export function buildJobName({ run, plan }: PlanContext, suffix: string): string {
   return `${run.metadata.name.slice(0, 30).replaceAll('.', '-')}-${plan.id.slice(0, 6)}-${suffix}`;
 }
 
@@ -73,7 +73,7 @@ export function buildJob(
 ): JobManifest {
   const { config, run, plan } = context;
   const { image, imagePullSecrets, jobMemory } = config.restores;
-  const name = nameJob(context, suffix);
+  const name = buildJobName(context, suffix);
   const secrets = [
     ...listSecretReferences(plan.destination.connection as TargetSpec),
     ...(download === undefined ? [] : [{ secretName: name, key: 'ticket', field: 'ticket' }]),

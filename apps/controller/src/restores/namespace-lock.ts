@@ -1,8 +1,8 @@
 import { hasKubeStatus, isNamespaceTerminating, ControllerError } from '../errors.ts';
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { namespacePath, objectPath } from '../kube/workloads.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildNamespacePath, buildObjectPath } from '../kube/workloads.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 
 const NAME = 'etcd-kloset-restore';
@@ -23,7 +23,7 @@ export async function isDeniedByTermination(
 ): Promise<boolean> {
   if (isNamespaceTerminating(error)) return true;
   if (!hasKubeStatus(error, 403)) return false;
-  const namespaceObject = await kube.get<KubeObject>(namespacePath(namespace)).catch(() => undefined);
+  const namespaceObject = await kube.get<KubeObject>(buildNamespacePath(namespace)).catch(() => undefined);
   return namespaceObject?.metadata.deletionTimestamp !== undefined;
 }
 
@@ -54,7 +54,7 @@ export class NamespaceLock {
   /** Returns a client that refuses to write once the Lease is about to expire. */
   guardWrites(): KubeRequests {
     const kube = this.#kube;
-    const guarded = <Result>(write: () => Promise<Result>): Promise<Result> =>
+    const writeIfLockHeld = <Result>(write: () => Promise<Result>): Promise<Result> =>
       Date.now() < this.heldUntil
         ? write()
         : Promise.reject(
@@ -66,33 +66,33 @@ export class NamespaceLock {
       get: (path) => kube.get(path),
       find: (path) => kube.find(path),
       list: (path, selector) => kube.list(path, selector),
-      create: (path, object) => guarded(() => kube.create(path, object)),
-      replace: (path, object) => guarded(() => kube.replace(path, object)),
-      patch: (path, patch) => guarded(() => kube.patch(path, patch)),
-      removeIfPresent: (path, options) => guarded(() => kube.removeIfPresent(path, options)),
+      create: (path, object) => writeIfLockHeld(() => kube.create(path, object)),
+      replace: (path, object) => writeIfLockHeld(() => kube.replace(path, object)),
+      patch: (path, patch) => writeIfLockHeld(() => kube.patch(path, patch)),
+      removeIfPresent: (path, options) => writeIfLockHeld(() => kube.removeIfPresent(path, options)),
     };
   }
 
   /** Takes or renews the Lease. Returns false while another controller or another run has it. */
   async acquire(): Promise<boolean> {
-    const path = objectPath('Lease', this.#namespace, NAME);
+    const path = buildObjectPath('Lease', this.#namespace, NAME);
     const lease = await this.#readLease();
     const now = Date.now();
     const renewedAt = Date.parse(lease?.spec?.renewTime ?? '') || 0;
-    const isOwn = lease?.spec?.holderIdentity === this.#holder;
-    this.#heldUntil = isOwn ? renewedAt + DURATION_SECONDS * 1000 : 0;
-    if (isOwn && now - renewedAt < RENEW_AFTER_MS) return true;
-    if (!isOwn && (now - renewedAt < DURATION_SECONDS * 1000 || (await this.isAnotherRunActive())))
+    const holdsLease = lease?.spec?.holderIdentity === this.#holder;
+    this.#heldUntil = holdsLease ? renewedAt + DURATION_SECONDS * 1000 : 0;
+    if (holdsLease && now - renewedAt < RENEW_AFTER_MS) return true;
+    if (!holdsLease && (now - renewedAt < DURATION_SECONDS * 1000 || (await this.isAnotherRunActive())))
       return false;
     const renewTime = new Date(now).toISOString().replace('Z', '000Z');
-    const renewed = {
+    const renewedLease = {
       metadata: { name: NAME, resourceVersion: lease?.metadata.resourceVersion },
       spec: { holderIdentity: this.#holder, leaseDurationSeconds: DURATION_SECONDS, renewTime },
     };
     try {
       await (lease === undefined
-        ? this.#kube.create(objectPath('Lease', this.#namespace), renewed)
-        : this.#kube.replace(path, renewed));
+        ? this.#kube.create(buildObjectPath('Lease', this.#namespace), renewedLease)
+        : this.#kube.replace(path, renewedLease));
     } catch (error) {
       if (hasKubeStatus(error, 409)) return false;
       if (!(await isDeniedByTermination(this.#kube, this.#namespace, error))) throw error;
@@ -104,7 +104,7 @@ export class NamespaceLock {
 
   /** Lets the next run or controller continue at once. */
   async release(): Promise<void> {
-    const path = objectPath('Lease', this.#namespace, NAME);
+    const path = buildObjectPath('Lease', this.#namespace, NAME);
     this.#heldUntil = 0;
     const lease = await this.#readLease();
     if (lease?.spec?.holderIdentity === this.#holder)
@@ -115,7 +115,7 @@ export class NamespaceLock {
 
   async #readLease(): Promise<Lease | undefined> {
     try {
-      return await this.#kube.find<Lease>(objectPath('Lease', this.#namespace, NAME));
+      return await this.#kube.find<Lease>(buildObjectPath('Lease', this.#namespace, NAME));
     } catch (error) {
       if (await isDeniedByTermination(this.#kube, this.#namespace, error)) return undefined;
       throw error;
@@ -125,9 +125,9 @@ export class NamespaceLock {
   /** An active run keeps its turn while its controller is down. */
   async isAnotherRunActive(): Promise<boolean> {
     const { items } = await this.#kube.list<RestoreRun>(
-      resourcePath('restoreruns', { namespace: this.#namespace }),
+      buildResourcePath('restoreruns', { namespace: this.#namespace }),
     );
-    const active = items.filter(isRestoreActive).map(({ metadata }) => metadata.uid);
-    return active.length > 0 && !active.includes(this.#runUid);
+    const activeUids = items.filter(isRestoreActive).map(({ metadata }) => metadata.uid);
+    return activeUids.length > 0 && !activeUids.includes(this.#runUid);
   }
 }

@@ -54,21 +54,24 @@ export class Placement {
   relocate(otherLocations: readonly Location[]): Location {
     let candidates = this.#nodes;
     const matchExpressions: Requirement[] = [];
-    const narrow = (requirement: Requirement): void => {
-      const remaining = candidates.filter((node) =>
+    const narrowCandidates = (requirement: Requirement): void => {
+      const remainingNodes = candidates.filter((node) =>
         matchesTerms(node, [{ matchExpressions: [requirement] }]),
       );
-      if (remaining.length === 0) return;
-      candidates = remaining;
+      if (remainingNodes.length === 0) return;
+      candidates = remainingNodes;
       matchExpressions.push(requirement);
     };
     const hosts = this.#listFixedDomains(otherLocations, HOSTNAME);
-    if (hosts.length > 0) narrow({ key: HOSTNAME, operator: 'NotIn', values: hosts });
+    if (hosts.length > 0) narrowCandidates({ key: HOSTNAME, operator: 'NotIn', values: hosts });
     for (const key of new Set([...this.#rules.map((rule) => rule.key), ZONE])) {
       const takenDomains = this.#listFixedDomains(otherLocations, key);
-      const count = (domain: string): number => takenDomains.filter((each) => each === domain).length;
-      const [emptiest] = listDomains(candidates, key).sort((a, b) => count(a) - count(b));
-      if (key !== HOSTNAME && emptiest !== undefined) narrow({ key, operator: 'In', values: [emptiest] });
+      const countInDomain = (domain: string): number => takenDomains.filter((each) => each === domain).length;
+      const [emptiestDomain] = listDomains(candidates, key).sort(
+        (a, b) => countInDomain(a) - countInDomain(b),
+      );
+      if (key !== HOSTNAME && emptiestDomain !== undefined)
+        narrowCandidates({ key, operator: 'In', values: [emptiestDomain] });
     }
     return matchExpressions.length === 0 ? undefined : [{ matchExpressions }];
   }
@@ -77,31 +80,34 @@ export class Placement {
   findObstacle(locations: readonly Location[]): string | undefined {
     if (!locations.every((location) => this.isReachable(location)))
       return 'a member would have no node that is ready and accepts it';
-    const broken = this.#rules.find(({ key, allows }) => {
+    const violatedRule = this.#rules.find(({ key, allows }) => {
       const counts = new Map<string, number>();
-      const count = (domain: string): number => counts.get(domain) ?? 0;
+      const countInDomain = (domain: string): number => counts.get(domain) ?? 0;
       const choices = locations.map((location) => this.#listReachableDomains(location, key));
       // The members with the fewest choices are placed first.
       for (const domains of choices.sort((a, b) => a.length - b.length)) {
-        const [emptiest] = domains.sort((a, b) => count(a) - count(b));
-        if (emptiest !== undefined) counts.set(emptiest, count(emptiest) + 1);
+        const [emptiestDomain] = domains.sort((a, b) => countInDomain(a) - countInDomain(b));
+        if (emptiestDomain !== undefined) counts.set(emptiestDomain, countInDomain(emptiestDomain) + 1);
       }
       return !allows(counts);
     });
     return (
-      broken && `the members' ${broken.name} for ${broken.key} cannot be met on the nodes that are ready`
+      violatedRule &&
+      `the members' ${violatedRule.name} for ${violatedRule.key} cannot be met on the nodes that are ready`
     );
   }
 
   /** Returns how the new volumes are less spread than those old ones that can still be reached. */
   findLostSpread(oldLocations: readonly Location[], restored: readonly Location[]): string | undefined {
     for (const key of [ZONE, HOSTNAME]) {
-      const [before, after] = [oldLocations, restored].map((each) => this.#listFixedDomains(each, key)) as [
-        string[],
-        string[],
-      ];
-      if (after.length === restored.length && new Set(after).size < new Set(before).size)
-        return `they have ${key} ${after.join(', ')}, and the old ones have ${before.join(', ')}`;
+      const [oldDomains, restoredDomains] = [oldLocations, restored].map((each) =>
+        this.#listFixedDomains(each, key),
+      ) as [string[], string[]];
+      if (
+        restoredDomains.length === restored.length &&
+        new Set(restoredDomains).size < new Set(oldDomains).size
+      )
+        return `they have ${key} ${restoredDomains.join(', ')}, and the old ones have ${oldDomains.join(', ')}`;
     }
     return undefined;
   }

@@ -16,7 +16,7 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
     finalBackup,
     strayVolumes,
     state: _,
-    ...rest
+    ...otherFields
   } = status;
   const { destination, pod, users, changes: _changes, ...shownPlan } = plan ?? {};
   const hiddenState = {
@@ -31,13 +31,13 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
   };
   // A refusal takes the place of the plan, so that one command waits for either and prints it.
   const refusal = status.error && { summary: `Refused: ${status.error.message}\n` };
-  const failed = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
-  const published = {
-    ...rest,
+  const failedSteps = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
+  const publishedStatus = {
+    ...otherFields,
     plan: plan === undefined ? refusal : shownPlan,
     steps:
       steps &&
-      [...new Set([...failed, steps.at(-1)!])].map(
+      [...new Set([...failedSteps, steps.at(-1)!])].map(
         ({ hasFailed: _failed, isWarning: _warning, ...step }) => step,
       ),
     volumes: volumes?.map(({ claim, old, restored }) => ({
@@ -52,7 +52,7 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
     },
     state: isRestoreActive({ status }) ? gzipSync(JSON.stringify(hiddenState)).toString('base64') : undefined,
   };
-  return JSON.parse(JSON.stringify(published)) as RestoreStatus;
+  return JSON.parse(JSON.stringify(publishedStatus)) as RestoreStatus;
 }
 
 /** The inverse of {@link publishStatus} for an active run. A run of an earlier release has all fields in its status. */

@@ -21,13 +21,17 @@ export function createProblemReporter(
   management: string | undefined,
 ): (runs: readonly RestoreRun[]) => Promise<void> {
   const source = management === undefined ? 'restore-runs' : `restore-runs.${management}`;
-  let last: { readonly items: readonly ReportedProblem[]; readonly at: number } | undefined;
+  let lastReport: { readonly items: readonly ReportedProblem[]; readonly at: number } | undefined;
   return async (runs) => {
     const items = listRunProblems(runs, management);
-    if (last !== undefined && isDeepStrictEqual(items, last.items) && performance.now() - last.at < RENEW_MS)
+    if (
+      lastReport !== undefined &&
+      isDeepStrictEqual(items, lastReport.items) &&
+      performance.now() - lastReport.at < RENEW_MS
+    )
       return;
     await api.reportProblems(source, items);
-    last = { items, at: performance.now() };
+    lastReport = { items, at: performance.now() };
   };
 }
 
@@ -69,13 +73,13 @@ type Finding = Omit<ReportedProblem, 'subject' | 'cluster'>;
 /** An active run is reported ahead of its deadline, so that the problem also opens if the controller dies while etcd is stopped. */
 function findStuck(run: RestoreRun): Finding | undefined {
   const { metadata, spec, status } = run;
-  const after = (time: string, ms: number): string => new Date(Date.parse(time) + ms).toISOString();
+  const addMilliseconds = (time: string, ms: number): string => new Date(Date.parse(time) + ms).toISOString();
   const step = status?.steps?.at(-1);
   if (isRestoreActive(run) && step !== undefined) {
     return {
       code: 'restore.stuck',
       severity: 'critical',
-      since: after(step.startedAt, spec.stepTimeoutSeconds * 1000 + OVERDUE_MS),
+      since: addMilliseconds(step.startedAt, spec.stepTimeoutSeconds * 1000 + OVERDUE_MS),
       cause: `has not finished the step ${step.name} in time, so etcd or its clients may be stopped.`,
       remedy: 'Its message says what it waits for. Also check that the controller is running.',
     };
@@ -83,7 +87,7 @@ function findStuck(run: RestoreRun): Finding | undefined {
   if (!isBlocked(run)) return undefined;
   return {
     code: 'restore.stuck',
-    since: after(metadata.creationTimestamp!, BLOCKED_MS),
+    since: addMilliseconds(metadata.creationTimestamp!, BLOCKED_MS),
     cause: `cannot start. ${status?.message ?? 'The log of the controller says why.'}`,
     remedy: 'Fix the cause, or delete the run.',
   };
@@ -95,18 +99,19 @@ function findFailure(
 ): Finding | undefined {
   if (status?.phase !== 'Failed' || status.finishedAt === undefined) return undefined;
   const { finishedAt, approval, outcome, message = '' } = status;
-  const identify = ({ statefulSet, prefix, tenantControlPlane }: RestoreRun['spec']['into']): unknown[] => [
+  const getDestinationIdentity = ({
     statefulSet,
     prefix,
     tenantControlPlane,
-  ];
+  }: RestoreRun['spec']['into']): unknown[] => [statefulSet, prefix, tenantControlPlane];
   // A refused run may have misspelled its destination.
   const isSuperseded = runs.some(
     (otherRun) =>
       otherRun.metadata.namespace === metadata.namespace &&
       otherRun.status?.phase === 'Complete' &&
       otherRun.status.finishedAt! > finishedAt &&
-      (approval === undefined || isDeepStrictEqual(identify(otherRun.spec.into), identify(spec.into))),
+      (approval === undefined ||
+        isDeepStrictEqual(getDestinationIdentity(otherRun.spec.into), getDestinationIdentity(spec.into))),
   );
   if (isSuperseded) return undefined;
   const remedy = 'The problem closes when a later run completes, or when you delete this one.';

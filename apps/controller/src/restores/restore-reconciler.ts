@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import { type Background, keepRunning, type Logger } from '@etcd-kloset/platform';
+import { type Background, startBackgroundLoop, type Logger } from '@etcd-kloset/platform';
 import { watchObjects } from '../kube/watch-objects.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 import { driveRestore, needsWork } from './drive-restore.ts';
 import { expandStatus } from './published-status.ts';
@@ -36,16 +36,16 @@ export function startRestoreReconciler(
   onPauses: () => void,
 ): RestoreReconciler {
   let watchError: unknown;
-  let paused: readonly string[] | undefined;
+  let pausedClusters: readonly string[] | undefined;
   const updatePauses = (): void => {
     // Backups must not wait for RestoreRuns that cannot be listed.
     const knownRuns = runs.all() ?? (watchError === undefined ? undefined : []);
     const clusters = knownRuns?.filter(isRestoreActive).map(expandStatus).flatMap(listPausedClusters);
-    if (isDeepStrictEqual(clusters, paused)) return;
-    paused = clusters;
+    if (isDeepStrictEqual(clusters, pausedClusters)) return;
+    pausedClusters = clusters;
     onPauses();
   };
-  const runs = watchObjects<RestoreRun>(environment.kube, resourcePath('restoreruns'), {
+  const runs = watchObjects<RestoreRun>(environment.kube, buildResourcePath('restoreruns'), {
     onChange: () => (watchError = undefined),
     onError: (error) => (watchError = error),
   });
@@ -54,19 +54,21 @@ export function startRestoreReconciler(
   const attemptKey = ({ metadata, status }: RestoreRun): string =>
     JSON.stringify([metadata.uid, metadata.deletionTimestamp, metadata.annotations, status?.phase]);
 
-  const loop = keepRunning({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
+  const loop = startBackgroundLoop({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
     updatePauses();
-    const open = (runs.all() ?? []).filter(needsWork);
-    const keys = new Set(open.flatMap((run) => [attemptKey(run), run.metadata.namespace]));
+    const pendingRuns = (runs.all() ?? []).filter(needsWork);
+    const keys = new Set(pendingRuns.flatMap((run) => [attemptKey(run), run.metadata.namespace]));
     for (const key of triedAt.keys()) if (!keys.has(key)) triedAt.delete(key);
-    const lastTry = (key: string): number => triedAt.get(key) ?? -RETRY_MS;
-    const byTurn = (a: RestoreRun, b: RestoreRun): number =>
-      lastTry(a.metadata.namespace!) - lastTry(b.metadata.namespace!) ||
-      lastTry(attemptKey(a)) - lastTry(attemptKey(b));
-    for (const run of open.sort(byTurn)) {
+    const getLastAttemptTime = (key: string): number => triedAt.get(key) ?? -RETRY_MS;
+    const compareByLastAttempt = (a: RestoreRun, b: RestoreRun): number =>
+      getLastAttemptTime(a.metadata.namespace!) - getLastAttemptTime(b.metadata.namespace!) ||
+      getLastAttemptTime(attemptKey(a)) - getLastAttemptTime(attemptKey(b));
+    for (const run of pendingRuns.sort(compareByLastAttempt)) {
       const { uid = '', namespace = '', name } = run.metadata;
-      if (tasks.has(uid) || performance.now() - lastTry(attemptKey(run)) < RETRY_MS) continue;
-      const runsBeingPlanned = open.filter((each) => tasks.has(each.metadata.uid!) && !isRestoreActive(each));
+      if (tasks.has(uid) || performance.now() - getLastAttemptTime(attemptKey(run)) < RETRY_MS) continue;
+      const runsBeingPlanned = pendingRuns.filter(
+        (each) => tasks.has(each.metadata.uid!) && !isRestoreActive(each),
+      );
       const mustWait =
         runsBeingPlanned.length >= MAX_PLANNING ||
         runsBeingPlanned.some(({ metadata }) => metadata.namespace === namespace);
@@ -92,12 +94,15 @@ export function startRestoreReconciler(
       : Promise.resolve();
   });
   const report = createProblemReporter(environment.api, environment.management);
-  const reports = keepRunning({ name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS }, async () => {
-    const allRuns = runs.all();
-    if (allRuns !== undefined) await report(allRuns);
-  });
+  const reports = startBackgroundLoop(
+    { name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS },
+    async () => {
+      const allRuns = runs.all();
+      if (allRuns !== undefined) await report(allRuns);
+    },
+  );
   return {
-    listPausedClusters: () => paused,
+    listPausedClusters: () => pausedClusters,
     async stop() {
       await Promise.all([loop.stop(), reports.stop()]);
       await Promise.all([runs.stop(), ...tasks.values()]);

@@ -5,7 +5,7 @@ import { isDeniedByTermination } from './namespace-lock.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
 import { classifyFailure } from '../restore-failure.ts';
 import { hasStarted, listSteps, type StepName, STEPS } from './step-order.ts';
-import { done, type StepResult, waiting } from './steps/step.ts';
+import { doneResult, type StepResult, waitingResult } from './steps/step.ts';
 
 type Failure = NonNullable<RestoreStatus['error']>;
 
@@ -31,7 +31,7 @@ export async function advanceRestore(
   now = (): Date => new Date(),
 ): Promise<Progress> {
   const status = run.status!;
-  const current = status.steps!.at(-1)!;
+  const currentStep = status.steps!.at(-1)!;
   const canRollBack = status.phase === 'Running' && !hasStarted(status, 'StartClients');
   if (canRollBack && run.metadata.deletionTimestamp !== undefined)
     return { status: beginRollback(status, CANCELLED, now()) };
@@ -41,26 +41,26 @@ export async function advanceRestore(
   let hasFailed = false;
   try {
     const context = { ...environment, run, status, plan: status.plan!, namespace: run.metadata.namespace! };
-    result = await STEPS[current.name as StepName](context);
+    result = await STEPS[currentStep.name as StepName](context);
   } catch (error) {
     hasFailed = true;
     failure = classifyFailure(error);
     // Nothing can be created in a terminating namespace. Its volumes stay on Retain.
     const isTerminating =
       !canRollBack && (await isDeniedByTermination(environment.kube, run.metadata.namespace!, error));
-    const record = PUT_BACK.includes(current.name) ? ({ outcome: 'Abandoned' } as const) : {};
+    const record = PUT_BACK.includes(currentStep.name) ? ({ outcome: 'Abandoned' } as const) : {};
     result = isTerminating
-      ? done('Skipped, because the namespace is being deleted.', record)
-      : waiting(describeError(error));
+      ? doneResult('Skipped, because the namespace is being deleted.', record)
+      : waitingResult(describeError(error));
   }
   const recordedStatus = { ...status, ...result.record };
   if (result.isDone) return { status: finishStep(recordedStatus, result, now()) };
 
   const { stepTimeoutSeconds } = run.spec;
-  if (now().getTime() - Date.parse(current.startedAt) > stepTimeoutSeconds * 1000) {
-    const message = `The step ${current.name} did not finish within ${stepTimeoutSeconds} seconds. ${result.message}`;
+  if (now().getTime() - Date.parse(currentStep.startedAt) > stepTimeoutSeconds * 1000) {
+    const message = `The step ${currentStep.name} did not finish within ${stepTimeoutSeconds} seconds. ${result.message}`;
     failure ??= { code: 'restore-run.timeout', message };
-    if (MAY_GIVE_UP[status.phase]?.includes(current.name as StepName) === true)
+    if (MAY_GIVE_UP[status.phase]?.includes(currentStep.name as StepName) === true)
       return {
         status: finishStep(
           { ...recordedStatus, error: status.error ?? failure },
@@ -104,13 +104,13 @@ function finishStep(
   { message, isWarning, hasFailed }: Partial<StepRecord>,
   now: Date,
 ): RestoreStatus {
-  const finished = {
+  const finishedStatus = {
     ...status,
     steps: updateCurrentStep(status, { message, isWarning, hasFailed, finishedAt: now.toISOString() }),
   };
   const order = listSteps(status);
-  const next = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
-  return next === undefined ? finishRun(finished, now) : beginStep(finished, next, now);
+  const nextStep = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
+  return nextStep === undefined ? finishRun(finishedStatus, now) : beginStep(finishedStatus, nextStep, now);
 }
 
 const OUTCOMES = {

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type KubeRequests } from '../kube/kube-client.ts';
-import { objectPath } from '../kube/workloads.ts';
-import { GROUP, resourcePath, VERSION } from '../resources/api-group.ts';
-import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
+import { buildObjectPath } from '../kube/workloads.ts';
+import { GROUP, buildResourcePath, VERSION } from '../resources/api-group.ts';
+import { type NewCondition, buildProgressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
 import { publishStatus } from './published-status.ts';
 import { type StepName } from './step-order.ts';
@@ -45,32 +45,32 @@ export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: Rest
   );
   const status = publishStatus({ ...next, observedGeneration, conditions });
   if (run.status !== undefined && isDeepStrictEqual(status, publishStatus(run.status))) return;
-  const emitted = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
-  for (const event of listEvents(next).filter(({ key }) => !emitted.includes(key)))
+  const emittedKeys = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
+  for (const event of listEvents(next).filter(({ key }) => !emittedKeys.includes(key)))
     await createEvent(kube, run, event);
-  await kube.replace(`${resourcePath('restoreruns', { namespace, name })}/status`, { ...run, status });
+  await kube.replace(`${buildResourcePath('restoreruns', { namespace, name })}/status`, { ...run, status });
 }
 
 function buildConditions({ phase, message = '', plan }: RestoreStatus): NewCondition[] {
-  const state = (type: string, isTrue: boolean): NewCondition => ({
+  const buildCondition = (type: string, isTrue: boolean): NewCondition => ({
     type,
     status: isTrue ? 'True' : 'False',
     reason: phase,
     message: isTrue && type !== 'Planned' ? message : '',
   });
   return [
-    state('Planned', plan !== undefined),
-    state('Complete', phase === 'Complete'),
-    state('Failed', phase === 'Failed'),
+    buildCondition('Planned', plan !== undefined),
+    buildCondition('Complete', phase === 'Complete'),
+    buildCondition('Failed', phase === 'Failed'),
     ...(phase === 'Complete'
       ? []
-      : [progressCondition(phase === 'Failed' ? 'Stalled' : 'Reconciling', { reason: phase, message })]),
+      : [buildProgressCondition(phase === 'Failed' ? 'Stalled' : 'Reconciling', { reason: phase, message })]),
   ];
 }
 
 /** Lists every event that a run with this status has had. */
 function listEvents({ phase, plan, approval, steps = [], error, message = '' }: RestoreStatus): RunEvent[] {
-  const normal = (key: string, reason: string, text: string): RunEvent => ({
+  const buildNormalEvent = (key: string, reason: string, text: string): RunEvent => ({
     key,
     type: 'Normal',
     reason,
@@ -79,19 +79,24 @@ function listEvents({ phase, plan, approval, steps = [], error, message = '' }: 
   return [
     ...(plan === undefined
       ? []
-      : [normal(`plan-${plan.id}`, 'Planned', `The plan ${plan.id} needs approval.`)]),
+      : [buildNormalEvent(`plan-${plan.id}`, 'Planned', `The plan ${plan.id} needs approval.`)]),
     ...(approval === undefined
       ? []
-      : [normal('approved', 'Approved', `${approval.by} approved the plan ${approval.plan}.`)]),
+      : [buildNormalEvent('approved', 'Approved', `${approval.by} approved the plan ${approval.plan}.`)]),
     ...steps.flatMap(
       ({ name, finishedAt, message: result = '', hasFailed, isWarning }, index): RunEvent[] => {
-        const event = normal(`step-${index}`, name, result);
+        const event = buildNormalEvent(`step-${index}`, name, result);
         if (hasFailed === true || isWarning === true) return [{ ...event, type: 'Warning' }];
         return finishedAt === undefined || result === '' || ROUTINE_STEPS.includes(name) ? [] : [event];
       },
     ),
     ...(phase === 'Complete' || phase === 'Failed'
-      ? [{ ...normal('end', phase, message), ...(error !== undefined && { type: 'Warning' as const }) }]
+      ? [
+          {
+            ...buildNormalEvent('end', phase, message),
+            ...(error !== undefined && { type: 'Warning' as const }),
+          },
+        ]
       : []),
   ];
 }
@@ -104,7 +109,7 @@ async function createEvent(
   const { namespace = '', name, uid } = metadata;
   const time = new Date().toISOString();
   await kube
-    .create(objectPath('Event', namespace), {
+    .create(buildObjectPath('Event', namespace), {
       metadata: { name: `restore-${uid!}.${key}` },
       involvedObject: { apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', namespace, name, uid },
       ...event,

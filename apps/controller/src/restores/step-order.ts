@@ -22,7 +22,7 @@ import {
 } from './steps/backup-steps.ts';
 import { restartEtcd } from './steps/restart-etcd.ts';
 import { removeJobs } from './steps/run-job.ts';
-import { done, type Step } from './steps/step.ts';
+import { doneResult, type Step } from './steps/step.ts';
 import { checkKeys, putBackKeys, writeKeys } from './steps/tenant-steps.ts';
 import {
   checkZones,
@@ -49,7 +49,7 @@ import {
 const confirmPlan: Step = async (context) => {
   const { destination } = await inspectDestination(context, context.run);
   if (isDeepStrictEqual(JSON.parse(JSON.stringify(destination)), context.plan.destination))
-    return done('The destination still matches the plan.');
+    return doneResult('The destination still matches the plan.');
   throw new RestoreFailure(
     'restore-run.changed',
     'The destination has changed since the plan was approved. Create a new RestoreRun.',
@@ -147,23 +147,26 @@ export function listSteps(status: RestoreStatus): readonly StepName[] {
     return status.plan!.destination.volumes === undefined ? TENANT_STEPS : VOLUME_STEPS;
   // The tenant may be in another namespace, where it would start on a mixture. It stays stopped and paused.
   if (status.outcome === 'Abandoned' && hasStarted(status, 'WriteKeys')) return ['CancelJobs', 'PutBackKeys'];
-  const after = (started: StepName, undo: StepName): StepName[] =>
+  const includeIfStarted = (started: StepName, undo: StepName): StepName[] =>
     hasStarted(status, started) ? [undo] : [];
-  const afterChange = (step: StepName): StepName[] => [
-    ...after('StopEtcd', step),
-    ...after('WriteKeys', step),
+  const includeIfChangeStarted = (step: StepName): StepName[] => [
+    ...includeIfStarted('StopEtcd', step),
+    ...includeIfStarted('WriteKeys', step),
   ];
   return [
     'CancelJobs',
-    ...after('SwapVolumes', 'PutBackVolumes'),
-    ...after('WriteKeys', 'PutBackKeys'),
-    ...after('StopEtcd', 'RestartEtcd'),
-    ...after('StopClients', 'StartClients'),
-    ...after('PauseOperator', 'ResumeOperator'),
-    ...afterChange('RequestBackup'),
-    ...after('WriteKeys', 'RemoveJobs'),
-    ...after('FillVolumes', hasStarted(status, 'SwapVolumes') ? 'KeepNewVolumes' : 'DiscardNewVolumes'),
-    ...after('SwapVolumes', 'FindReleasedVolumes'),
-    ...afterChange('AwaitBackup'),
+    ...includeIfStarted('SwapVolumes', 'PutBackVolumes'),
+    ...includeIfStarted('WriteKeys', 'PutBackKeys'),
+    ...includeIfStarted('StopEtcd', 'RestartEtcd'),
+    ...includeIfStarted('StopClients', 'StartClients'),
+    ...includeIfStarted('PauseOperator', 'ResumeOperator'),
+    ...includeIfChangeStarted('RequestBackup'),
+    ...includeIfStarted('WriteKeys', 'RemoveJobs'),
+    ...includeIfStarted(
+      'FillVolumes',
+      hasStarted(status, 'SwapVolumes') ? 'KeepNewVolumes' : 'DiscardNewVolumes',
+    ),
+    ...includeIfStarted('SwapVolumes', 'FindReleasedVolumes'),
+    ...includeIfChangeStarted('AwaitBackup'),
   ];
 }

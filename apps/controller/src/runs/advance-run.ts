@@ -38,18 +38,23 @@ export function toFailedStatus(
  */
 export async function advanceBackupRun({ api, run, cluster, now }: RunContext): Promise<NextStatus> {
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-  const { job: id, asked = 0 } = status;
+  const { job: id, asked: requestCount = 0 } = status;
   if (id === undefined) {
     const labelConflict = await findLabelConflict(api, run, cluster);
     if (labelConflict !== undefined) return toFailedStatus(status, labelConflict, now);
     const { labels, newCluster } = run.spec;
-    const { job, joined } = await api.backUp(cluster, `${run.metadata.uid!}-${asked}`, labels, newCluster);
+    const { job, joined: hasJoined } = await api.backUp(
+      cluster,
+      `${run.metadata.uid!}-${requestCount}`,
+      labels,
+      newCluster,
+    );
     return {
       ...status,
       phase: 'Running',
       job: job.id,
-      asked: asked + 1,
-      isOlder: joined && job.startedAt !== undefined,
+      asked: requestCount + 1,
+      isOlder: hasJoined && job.startedAt !== undefined,
       startedAt: status.startedAt ?? now.toISOString(),
     };
   }
@@ -58,9 +63,9 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   // writes.
   const isOver = job !== undefined && ['committed', 'failed', 'cancelled'].includes(job.state);
   if (job === undefined || (isOver && status.isOlder === true)) {
-    const { job: _job, isOlder: _isOlder, ...rest } = status;
+    const { job: _job, isOlder: _isOlder, ...otherFields } = status;
     return {
-      ...rest,
+      ...otherFields,
       waitsFor: 'Requesting a new backup, because the previous job was lost or started before this run.',
     };
   }
@@ -112,8 +117,8 @@ async function findClusterJob(
 function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now: Date): NextStatus {
   const { result, error } = job;
   if (job.state !== 'committed' || result === undefined) {
-    const cancelled = { code: 'job.cancelled', message: 'The backup was cancelled.' };
-    return toFailedStatus(status, error ?? cancelled, now);
+    const cancellationError = { code: 'job.cancelled', message: 'The backup was cancelled.' };
+    return toFailedStatus(status, error ?? cancellationError, now);
   }
   const { snapshot, revision, proof } = result;
   const storedStatus = { ...status, snapshot, revision, proof };
@@ -140,9 +145,10 @@ async function findLabelConflict(
   cluster: string,
 ): Promise<RunStatus['error'] | undefined> {
   if (Object.keys(labels).length === 0) return undefined;
-  const { labels: fixed } = await api.cluster(cluster);
+  const { labels: clusterLabels } = await api.cluster(cluster);
   const conflictingLabel = Object.entries(labels).find(
-    ([key, value]) => key.startsWith(`${GROUP}/`) || (Object.hasOwn(fixed, key) && fixed[key] !== value),
+    ([key, value]) =>
+      key.startsWith(`${GROUP}/`) || (Object.hasOwn(clusterLabels, key) && clusterLabels[key] !== value),
   );
   if (conflictingLabel === undefined) return undefined;
   return {
@@ -161,18 +167,19 @@ export async function advanceDrillRun(
   askedAt: Map<string, number>,
 ): Promise<NextStatus> {
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-  const { newest, drill } = (await api.cluster(cluster)).status;
-  if (newest === undefined) return { ...status, waitsFor: 'The BackupTarget has no backup to test yet.' };
+  const { newest: newestSnapshot, drill } = (await api.cluster(cluster)).status;
+  if (newestSnapshot === undefined)
+    return { ...status, waitsFor: 'The BackupTarget has no backup to test yet.' };
   // Save the start time before requesting the drill, so that the result can be attributed to this run after a
   // restart.
   if (status.startedAt === undefined)
-    return { ...status, phase: 'Running', startedAt: now.toISOString(), snapshot: newest.id };
-  const isOurs =
+    return { ...status, phase: 'Running', startedAt: now.toISOString(), snapshot: newestSnapshot.id };
+  const isDrillOfThisRun =
     drill !== undefined &&
     Date.parse(drill.at) >= Date.parse(status.startedAt) &&
     // Snapshot IDs begin with their timestamp, so they sort chronologically.
     drill.snapshot >= status.snapshot!;
-  if (!isOurs) {
+  if (!isDrillOfThisRun) {
     const uid = run.metadata.uid!;
     if (now.getTime() - (askedAt.get(uid) ?? -Infinity) >= REQUEST_INTERVAL_MS) {
       await api.drill(cluster);
@@ -183,6 +190,6 @@ export async function advanceDrillRun(
   const { snapshot, passed, recoverySeconds, error } = drill;
   const finalStatus = { ...status, snapshot, ...(recoverySeconds === undefined ? {} : { recoverySeconds }) };
   if (passed) return { ...finalStatus, phase: 'Complete', finishedAt: now.toISOString() };
-  const unknown = { code: 'drill.failed', message: 'The test restore of the backup failed.' };
-  return toFailedStatus(finalStatus, error ?? unknown, now);
+  const fallbackError = { code: 'drill.failed', message: 'The test restore of the backup failed.' };
+  return toFailedStatus(finalStatus, error ?? fallbackError, now);
 }

@@ -1,4 +1,4 @@
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { type BackupRun } from '../resources/backup-run.ts';
 import { runPath, targetPath, until, useTestController } from '../spec-support/test-controller.ts';
 
@@ -8,7 +8,7 @@ describe('reconciling BackupRuns', () => {
   it('reconciles a run although another namespace has many, and adds kstatus fields to old runs', async () => {
     const spec = { target: 'web', type: 'Backup', deadlineSeconds: 600 };
     for (let index = 0; index < 30; index++) controller.kube.put(runPath(`run-${index}`), { spec });
-    const old = resourcePath('backupruns', { namespace: 'bank', name: 'old' });
+    const old = buildResourcePath('backupruns', { namespace: 'bank', name: 'old' });
     controller.kube.put(old, { spec, status: { phase: 'Failed', observedGeneration: -1 } });
     await until(() => controller.management.runs.all()!.length === 31);
     await controller.runs.round();

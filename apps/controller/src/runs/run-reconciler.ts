@@ -6,7 +6,7 @@ import { type ManagementCluster } from '../management-cluster.ts';
 import { interleaveByNamespace } from '../namespace-fairness.ts';
 import { type BackupRun, type RunStatus } from '../resources/backup-run.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
-import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
+import { type NewCondition, buildProgressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { updateStatus } from '../resources/update-status.ts';
 import { formatClusterName } from '../targets/cluster-declaration.ts';
 import { findMatchingRule } from '../targets/namespace-rules.ts';
@@ -63,12 +63,12 @@ export class RunReconciler {
 
   async round(now = new Date()): Promise<void> {
     // A run that an earlier release finished lacks the status fields that kstatus reads.
-    const open = (this.#management.runs.all() ?? []).filter(
+    const pendingRuns = (this.#management.runs.all() ?? []).filter(
       (run) => !isFinished(run) || run.status?.observedGeneration === -1,
     );
-    this.#retain(open);
-    const next = this.#order(open).slice(0, MAX_RUNS_PER_ROUND);
-    const results = await Promise.allSettled(next.map((run) => this.#reconcile(run, now)));
+    this.#retain(pendingRuns);
+    const nextRuns = this.#order(pendingRuns).slice(0, MAX_RUNS_PER_ROUND);
+    const results = await Promise.allSettled(nextRuns.map((run) => this.#reconcile(run, now)));
     const failure = results.find((result) => result.status === 'rejected');
     if (failure !== undefined) throw failure.reason;
   }
@@ -77,11 +77,15 @@ export class RunReconciler {
    * Orders runs round-robin by namespace, so that many runs in one namespace do not delay a run in another.
    */
   #order(runs: readonly BackupRun[]): BackupRun[] {
-    const servedAt = ({ metadata }: BackupRun): number =>
+    const getLastServedTime = ({ metadata }: BackupRun): number =>
       this.#namespaceServedAt.get(metadata.namespace!) ?? 0;
-    const reconciledAt = ({ metadata }: BackupRun): number => this.#reconciledAt.get(metadata.uid!) ?? 0;
-    const sorted = runs.toSorted((a, b) => servedAt(a) - servedAt(b) || reconciledAt(a) - reconciledAt(b));
-    return interleaveByNamespace(sorted, ({ metadata }) => metadata.namespace!);
+    const getLastReconciledTime = ({ metadata }: BackupRun): number =>
+      this.#reconciledAt.get(metadata.uid!) ?? 0;
+    const sortedRuns = runs.toSorted(
+      (a, b) =>
+        getLastServedTime(a) - getLastServedTime(b) || getLastReconciledTime(a) - getLastReconciledTime(b),
+    );
+    return interleaveByNamespace(sortedRuns, ({ metadata }) => metadata.namespace!);
   }
 
   async #reconcile(run: BackupRun, now: Date): Promise<void> {
@@ -103,11 +107,12 @@ export class RunReconciler {
 
   async #advanceWithDeadline(management: ManagementCluster, run: BackupRun, now: Date): Promise<NextStatus> {
     const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-    const next = await this.#advance(management, run, now);
-    const until = Date.parse(run.metadata.creationTimestamp!) + run.spec.deadlineSeconds * 1000;
-    if (next.phase === 'Complete' || next.phase === 'Failed' || now.getTime() < until) return next;
+    const nextStatus = await this.#advance(management, run, now);
+    const deadlineMs = Date.parse(run.metadata.creationTimestamp!) + run.spec.deadlineSeconds * 1000;
+    if (nextStatus.phase === 'Complete' || nextStatus.phase === 'Failed' || now.getTime() < deadlineMs)
+      return nextStatus;
     const message =
-      `The run did not finish within ${run.spec.deadlineSeconds} seconds. ${next.waitsFor ?? ''}`.trim();
+      `The run did not finish within ${run.spec.deadlineSeconds} seconds. ${nextStatus.waitsFor ?? ''}`.trim();
     return toFailedStatus(status, { code: 'run.too-late', message }, now);
   }
 
@@ -195,6 +200,6 @@ function buildRunConditions({ phase, error }: Omit<RunStatus, 'conditions'>, wai
     { type: 'Failed', status: isFailed ? 'True' : 'False', reason: phase, message: isFailed ? message : '' },
     ...(phase === 'Complete'
       ? []
-      : [progressCondition(isFailed ? 'Stalled' : 'Reconciling', { reason: phase, message })]),
+      : [buildProgressCondition(isFailed ? 'Stalled' : 'Reconciling', { reason: phase, message })]),
   ];
 }

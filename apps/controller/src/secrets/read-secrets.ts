@@ -55,13 +55,13 @@ export async function readAttachedSecrets(
 ): Promise<AttachedSecrets> {
   const { attach = [] } = spec;
   const manifests: string[] = [];
-  const missing: string[] = [];
+  const missingSecrets: string[] = [];
   let bytes = 0;
   for (const { secretName, optional = false } of attach) {
     const secret = await readSecret(kube, metadata.namespace!, secretName);
     if (secret === undefined) {
       if (!optional) throw missingSecretProblem(secretName);
-      missing.push(secretName);
+      missingSecrets.push(secretName);
       continue;
     }
     const manifest = toYaml(toManifest(secret as unknown as JsonObject).manifest);
@@ -73,16 +73,19 @@ export async function readAttachedSecrets(
       );
     manifests.push(manifest);
   }
-  const notes = missing.map((name) => `# There was no Secret ${name}.\n`);
-  return { manifests: attach.length === 0 ? undefined : notes.join('') + manifests.join('---\n'), missing };
+  const notes = missingSecrets.map((name) => `# There was no Secret ${name}.\n`);
+  return {
+    manifests: attach.length === 0 ? undefined : notes.join('') + manifests.join('---\n'),
+    missing: missingSecrets,
+  };
 }
 
 /** Secrets are read one by one, so that the controller needs no permission to list them. */
 export function readSecret(kube: Kube, namespace: string, name: string): Promise<SecretObject | undefined> {
-  return kube.find<SecretObject>(secretPath(namespace, name));
+  return kube.find<SecretObject>(buildSecretPath(namespace, name));
 }
 
-export function secretPath(namespace: string, name: string): string {
+export function buildSecretPath(namespace: string, name: string): string {
   return `/api/v1/namespaces/${namespace}/secrets/${encodeURIComponent(name)}`;
 }
 

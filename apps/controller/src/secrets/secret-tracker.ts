@@ -53,11 +53,11 @@ export class SecretTracker {
 
   /** Whether {@link check} would read all Secrets of the target. */
   needsFullRead({ metadata }: BackupTarget): boolean {
-    const tracked = this.#tracked.get(metadata.uid!);
+    const trackedState = this.#tracked.get(metadata.uid!);
     return (
-      tracked === undefined ||
-      tracked.generation !== metadata.generation ||
-      tracked.attachmentsDueAt <= performance.now()
+      trackedState === undefined ||
+      trackedState.generation !== metadata.generation ||
+      trackedState.attachmentsDueAt <= performance.now()
     );
   }
 
@@ -67,14 +67,14 @@ export class SecretTracker {
    */
   async check(target: BackupTarget): Promise<SecretsState> {
     if (this.needsFullRead(target)) return this.read(target);
-    const tracked = this.#tracked.get(target.metadata.uid!)!;
-    const { result } = tracked;
+    const trackedState = this.#tracked.get(target.metadata.uid!)!;
+    const { result } = trackedState;
     if ('error' in result) throw result.error;
-    if (tracked.credentialsDueAt <= performance.now()) {
+    if (trackedState.credentialsDueAt <= performance.now()) {
       const credentials = await this.#rememberFailure(target, readCredentials(this.#kube, target));
       if (this.#digest(credentials) !== result.credentialsDigest) return this.read(target);
       this.#tracked.set(target.metadata.uid!, {
-        ...tracked,
+        ...trackedState,
         credentialsDueAt: performance.now() + CREDENTIALS_INTERVAL_MS,
       });
     }

@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { KubeConfig } from '@kubernetes/client-node';
 import { KubeClient } from '../kube/kube-client.ts';
 import { type SecretObject } from '../kube/kube-object.ts';
-import { fixedKubeconfig } from '../kube/kubeconfig.ts';
+import { createFixedKubeconfig } from '../kube/kubeconfig.ts';
 import { type BackupRun } from '../resources/backup-run.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
 
@@ -35,7 +35,7 @@ export class FakeKube {
     const { port } = server.address() as AddressInfo;
     this.url = `http://127.0.0.1:${port}`;
     config.loadFromClusterAndUser({ name: 'fake', server: this.url, skipTLSVerify: true }, { name: 'fake' });
-    this.client = new KubeClient(fixedKubeconfig(config));
+    this.client = new KubeClient(createFixedKubeconfig(config));
   }
 
   /** @param uid the UID of the kube-system namespace, which identifies the cluster */

@@ -4,7 +4,7 @@ import { type KubeObject } from '../kube/kube-object.ts';
 import { watchManagementCluster, type ManagementCluster } from '../management-cluster.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
 import { type Condition } from '../resources/conditions.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { RunReconciler } from '../runs/run-reconciler.ts';
 import { FakeApi } from './fake-api.ts';
 import { FakeKube } from './fake-kube.ts';
@@ -14,8 +14,8 @@ const log = createLogger({ service: 'controller', destination: { write: () => tr
 /** The Secret with the password of the declared targets. */
 export const ROOT = '/api/v1/namespaces/shop/secrets/root';
 export const targetPath = (name: string): string =>
-  resourcePath('backuptargets', { namespace: 'shop', name });
-export const runPath = (name: string): string => resourcePath('backupruns', { namespace: 'shop', name });
+  buildResourcePath('backuptargets', { namespace: 'shop', name });
+export const runPath = (name: string): string => buildResourcePath('backupruns', { namespace: 'shop', name });
 
 /** The reconcilers of the controller, between a fake Kubernetes and a fake API. A test runs each round itself. */
 class TestController {

@@ -24,10 +24,10 @@ export function requireAllowedEndpoints(endpoints: readonly string[], patterns: 
   const filter = new EndpointFilter(patterns);
   const refusedEndpoint = endpoints.find((endpoint) => !filter.allows(parseTargetEndpoint(endpoint)));
   if (refusedEndpoint === undefined) return;
-  const allowed = patterns.length === 0 ? 'no address' : `only ${patterns.join(', ')}`;
+  const allowedText = patterns.length === 0 ? 'no address' : `only ${patterns.join(', ')}`;
   throw new TargetProblem(
     'NotAllowed',
-    `The endpoint ${refusedEndpoint} is not allowed: this namespace may use ${allowed}. An administrator can extend allowedEndpoints in controller.rules.`,
+    `The endpoint ${refusedEndpoint} is not allowed: this namespace may use ${allowedText}. An administrator can extend allowedEndpoints in controller.rules.`,
   );
 }
 

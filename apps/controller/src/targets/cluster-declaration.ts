@@ -76,14 +76,14 @@ export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget
   const { rules } = config;
   const { management, managementId, target, namespaceUid, isRestoring = false } = foundTarget;
   const { spec, metadata } = target;
-  const place = { management, namespace: metadata.namespace! };
-  const rule = findRule(rules, place);
+  const targetLocation = { management, namespace: metadata.namespace! };
+  const rule = findRule(rules, targetLocation);
   if (!rule.stores.includes(spec.store))
     throw new TargetProblem(
       'NotAllowed',
       `The store ${spec.store} is not allowed in the namespace ${metadata.namespace!}. Allowed stores: ${rule.stores.join(', ')}.`,
     );
-  const allowedEndpoints = listAllowedEndpoints(config, rule, place);
+  const allowedEndpoints = listAllowedEndpoints(config, rule, targetLocation);
   requireAllowedEndpoints(spec.endpoints, allowedEndpoints);
   const cluster = formatClusterName(management, metadata);
   if (!clusterDefinitionSchema.shape.name.safeParse(cluster).success)
@@ -101,7 +101,7 @@ export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget
       allowedEndpoints,
       labels: {
         ...mergeLabels(spec.labels, rule.labels),
-        ...retentionLabel(spec.retention, rule.retentions),
+        ...buildRetentionLabel(spec.retention, rule.retentions),
         ...DECLARED,
         [DECLARED_IN]: managementId,
         [TARGET_UID]: metadata.uid,
@@ -128,7 +128,10 @@ function toSuspendedDefinition({
  * A BackupTarget may only choose a retention policy that its rule lists, or the store's default. A tenant
  * therefore cannot cause the deletion of snapshots that all of those policies keep.
  */
-function retentionLabel(policyName: string | undefined, allowed: readonly string[]): Record<string, string> {
+function buildRetentionLabel(
+  policyName: string | undefined,
+  allowed: readonly string[],
+): Record<string, string> {
   if (policyName === undefined) return {};
   if (allowed.includes(policyName)) return { [RETENTION]: policyName };
   const choices = allowed.length === 0 ? 'none' : allowed.join(', ');

@@ -39,7 +39,7 @@ export class FirstBackups {
    */
   async request(target: BackupTarget, view: ClusterView): Promise<void> {
     const { schedule, status } = view;
-    const state = this.#stateFor(target);
+    const state = this.#getTargetState(target);
     // A running backup may still use the previous resource's definition.
     if (schedule?.paused !== false || status.snapshots === undefined || status.running !== undefined) return;
     if (performance.now() - (state.requestedAt ?? -Infinity) < RETRY_AFTER_MS) return;
@@ -60,7 +60,7 @@ export class FirstBackups {
   }
 
   async #isOwn(target: BackupTarget, { name }: ClusterView, { id, time }: Snapshot): Promise<boolean> {
-    const { checked } = this.#stateFor(target);
+    const { checked } = this.#getTargetState(target);
     let isOwn = checked.get(id);
     if (isOwn === undefined) {
       const uid = (await this.#api.snapshotLabels(name, id))[TARGET_UID];
@@ -77,7 +77,10 @@ export class FirstBackups {
     return isOwn;
   }
 
-  #stateFor({ metadata }: BackupTarget): { requestedAt?: number; readonly checked: Map<string, boolean> } {
+  #getTargetState({ metadata }: BackupTarget): {
+    requestedAt?: number;
+    readonly checked: Map<string, boolean>;
+  } {
     const state = this.#state.get(metadata.uid!) ?? { checked: new Map<string, boolean>() };
     this.#state.set(metadata.uid!, state);
     return state;

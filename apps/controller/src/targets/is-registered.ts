@@ -20,10 +20,10 @@ const KEYS: readonly (keyof ClusterView)[] = Object.keys(schema.shape) as (keyof
  * never matches.
  */
 export function matchesRegisteredDefinition(view: ClusterView, definition: object): boolean {
-  const parsed = schema.safeParse(definition);
-  if (!parsed.success) return false;
-  const registered = Object.fromEntries(KEYS.map((key) => [key, view[key]]));
-  return isDeepStrictEqual(dropUndefined(registered), dropUndefined(parsed.data));
+  const parseResult = schema.safeParse(definition);
+  if (!parseResult.success) return false;
+  const registeredFields = Object.fromEntries(KEYS.map((key) => [key, view[key]]));
+  return isDeepStrictEqual(dropUndefined(registeredFields), dropUndefined(parseResult.data));
 }
 
 /** Drops undefined properties by a round trip through JSON. */

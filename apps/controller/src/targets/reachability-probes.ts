@@ -73,10 +73,10 @@ export class Probes {
   #startNext(): void {
     for (const [name, request] of this.#waitingRequests) {
       if (this.#runningRequests.size >= CONCURRENCY) return;
-      const ofNamespace = [...this.#runningRequests.values()].filter(
+      const namespaceRequests = [...this.#runningRequests.values()].filter(
         ({ namespace }) => namespace === request.namespace,
       );
-      if (this.#runningRequests.has(name) || ofNamespace.length >= CONCURRENCY_PER_NAMESPACE) continue;
+      if (this.#runningRequests.has(name) || namespaceRequests.length >= CONCURRENCY_PER_NAMESPACE) continue;
       this.#waitingRequests.delete(name);
       this.#runningRequests.set(name, request);
       void this.#run(request);
@@ -92,15 +92,15 @@ export class Probes {
       probe = { reachable: false, members: [], errors: [], error: { code: 'api.failed', message } };
     }
     this.#runningRequests.delete(name);
-    const before = this.#find({ name, version });
-    const failures = canBackUp(probe) ? 0 : (before?.failures ?? 0) + 1;
+    const previousProbe = this.#find({ name, version });
+    const failures = canBackUp(probe) ? 0 : (previousProbe?.failures ?? 0) + 1;
     const pause =
       failures === 0 ? SUCCESS_INTERVAL_MS : Math.min(FIRST_RETRY_MS * 2 ** (failures - 1), LONGEST_RETRY_MS);
     this.#results.set(name, { version, probe, failures, dueAt: performance.now() + pause });
     if (
-      before === undefined ||
-      canBackUp(before.probe) !== canBackUp(probe) ||
-      before.probe.error?.code !== probe.error?.code
+      previousProbe === undefined ||
+      canBackUp(previousProbe.probe) !== canBackUp(probe) ||
+      previousProbe.probe.error?.code !== probe.error?.code
     )
       this.#onChange();
     this.#startNext();

@@ -51,45 +51,45 @@ export class Registrar {
   ): Promise<{ view: ClusterView; missing: readonly string[] } | undefined> {
     const { secrets, budget } = this.#dependencies;
     const { namespace = '', uid = '', generation } = target.metadata;
-    const asKubernetesProblem = (error: unknown): never => {
+    const throwAsKubernetesProblem = (error: unknown): never => {
       throw classifyError(error, 'KubernetesFailed');
     };
     const isCharged = secrets.needsFullRead(target);
     if (isCharged && !budget.take(namespace)) return undefined;
-    const secretsState = await secrets.check(target).catch(asKubernetesProblem);
-    const last = this.#attempts.get(uid);
-    const age = performance.now() - (last?.at ?? -Infinity);
+    const secretsState = await secrets.check(target).catch(throwAsKubernetesProblem);
+    const lastAttempt = this.#attempts.get(uid);
+    const age = performance.now() - (lastAttempt?.at ?? -Infinity);
     const isCurrent = (clusterView: ClusterView, { tag }: SecretsState): boolean =>
       clusterView.credentialsTag === tag &&
       matchesRegisteredDefinition(clusterView, declaration.definition) &&
       !(age > RESEND_MS && this.#isUnreadable(clusterView));
     if (view !== undefined && isCurrent(view, secretsState)) return { view, missing: secretsState.missing };
     if (
-      last?.refusal !== undefined &&
-      last.generation === generation &&
-      last.tag === secretsState.tag &&
+      lastAttempt?.refusal !== undefined &&
+      lastAttempt.generation === generation &&
+      lastAttempt.tag === secretsState.tag &&
       age < REFUSAL_MS
     )
-      throw classifyError(last.refusal, 'ApiFailed');
+      throw classifyError(lastAttempt.refusal, 'ApiFailed');
 
     if (!isCharged && !budget.take(namespace)) return undefined;
     // Send only freshly read Secrets. Older content could overwrite newer content that another replica has
     // registered.
     const state =
       secretsState.content === undefined
-        ? await secrets.read(target).catch(asKubernetesProblem)
+        ? await secrets.read(target).catch(throwAsKubernetesProblem)
         : { ...secretsState, content: secretsState.content };
     const attempt = { generation, tag: state.tag, at: performance.now() };
     this.#attempts.set(uid, attempt);
     try {
-      const send = (replaced: ClusterView | undefined): Promise<ClusterView> =>
+      const sendDefinition = (replaced: ClusterView | undefined): Promise<ClusterView> =>
         replaced !== undefined && isCurrent(replaced, state)
           ? Promise.resolve(replaced)
           : this.#register(declaration, state, replaced);
-      const registered = await send(view).catch(async (error: unknown) =>
-        send(await this.#adopt(declaration.cluster, error)),
+      const registeredCluster = await sendDefinition(view).catch(async (error: unknown) =>
+        sendDefinition(await this.#adopt(declaration.cluster, error)),
       );
-      return { view: registered, missing: state.missing };
+      return { view: registeredCluster, missing: state.missing };
     } catch (error) {
       if (error instanceof ApiProblem && [409, 413, 422].includes(error.status))
         this.#attempts.set(uid, { ...attempt, refusal: error });

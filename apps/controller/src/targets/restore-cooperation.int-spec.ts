@@ -1,8 +1,8 @@
 import { createLogger } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
-import { namespacePath } from '../kube/workloads.ts';
+import { buildNamespacePath } from '../kube/workloads.ts';
 import { type ManagementCluster, watchManagementCluster } from '../management-cluster.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { type BackupRun } from '../resources/backup-run.ts';
 import { RunReconciler } from '../runs/run-reconciler.ts';
 import { FakeApi } from '../spec-support/fake-api.ts';
@@ -11,8 +11,8 @@ import { NAMESPACE_UID } from './cluster-declaration.ts';
 import { TargetReconciler } from './target-reconciler.ts';
 
 const log = createLogger({ service: 'controller', destination: { write: () => true } });
-const TARGET = resourcePath('backuptargets', { namespace: 'shop', name: 'etcd' });
-const RUN = resourcePath('backupruns', { namespace: 'shop', name: 'hourly' });
+const TARGET = buildResourcePath('backuptargets', { namespace: 'shop', name: 'etcd' });
+const RUN = buildResourcePath('backupruns', { namespace: 'shop', name: 'hourly' });
 
 describe('a BackupTarget', () => {
   let kube: FakeKube;
@@ -23,8 +23,8 @@ describe('a BackupTarget', () => {
 
   beforeEach(async () => {
     [kube, api, paused] = [await FakeKube.start(), new FakeApi(), []];
-    kube.put(namespacePath('shop'), {});
-    uid = kube.get(namespacePath('shop'))!.metadata.uid!;
+    kube.put(buildNamespacePath('shop'), {});
+    uid = kube.get(buildNamespacePath('shop'))!.metadata.uid!;
     const backups = { schedule: { cron: '17 * * * *' }, followSeconds: 10, objectiveSeconds: 7200 };
     kube.put(TARGET, { spec: { store: 'main', endpoints: ['etcd.shop.svc:2379'], ...backups } });
     const ignore = (): void => undefined;

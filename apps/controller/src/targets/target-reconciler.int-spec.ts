@@ -1,4 +1,4 @@
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { FakeKube } from '../spec-support/fake-kube.ts';
 import { targetPath, until, useTestController } from '../spec-support/test-controller.ts';
 
@@ -99,7 +99,7 @@ describe('reconciling BackupTargets', () => {
   it('serves a small namespace at once while a large one waits for its budget', async () => {
     await controller.reopen(100);
     const add = (namespace: string, name: string): void =>
-      controller.kube.put(resourcePath('backuptargets', { namespace, name }), {
+      controller.kube.put(buildResourcePath('backuptargets', { namespace, name }), {
         spec: { store: 'main', endpoints: [`etcd.${namespace}.svc:2379`] },
       });
     for (let index = 0; index < 100; index++) add('shop', `etcd-${index}`);

@@ -3,7 +3,7 @@ import { type Logger, TARGET_UID } from '@etcd-kloset/platform';
 import { type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
 import { hasKubeStatus } from '../errors.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { namespacePath } from '../kube/workloads.ts';
+import { buildNamespacePath } from '../kube/workloads.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
 import { interleaveByNamespace, NamespaceBudget } from '../namespace-fairness.ts';
 import { type BackupTarget, type TargetStatus } from '../resources/backup-target.ts';
@@ -24,7 +24,7 @@ import { unregisterIfDeleted } from './unregister-deleted.ts';
 import { canBackUp, Probes } from './reachability-probes.ts';
 import { Registrar } from './registrar.ts';
 import { findRule } from './namespace-rules.ts';
-import { buildTargetStatus, unknownStatus } from './target-status.ts';
+import { buildTargetStatus, buildUnknownStatus } from './target-status.ts';
 
 const CONCURRENCY = { atOnce: 8 };
 /** An API outage shorter than this does not change the status of any resource. */
@@ -78,7 +78,9 @@ export class TargetReconciler {
   constructor(options: TargetReconcilerOptions) {
     const { api, management, digestKey, wake } = options;
     this.#options = options;
-    const budget = new NamespaceBudget((namespace) => Math.max(MIN_BUDGET, this.#maxClusters(namespace) / 2));
+    const budget = new NamespaceBudget((namespace) =>
+      Math.max(MIN_BUDGET, this.#getMaxClusters(namespace) / 2),
+    );
     const probes = new Probes(api, budget, wake);
     this.#budget = budget;
     this.#probes = probes;
@@ -113,30 +115,30 @@ export class TargetReconciler {
     const views = await this.#listRegistered(managementId, targets);
     const round: Round = { managementId, views, admitted: new Map(), failures: [] };
     for (const target of targets)
-      if (views.has(this.#clusterName(target)))
-        this.#admittedIn(round, target).add(this.#clusterName(target));
+      if (views.has(this.#getClusterName(target)))
+        this.#getAdmittedNames(round, target).add(this.#getClusterName(target));
 
     const counts = { ready: 0, 'not-ready': 0 };
-    const ordered = this.#order(targets);
-    const deferred = new Set(ordered.map(({ metadata }) => metadata.uid!));
-    await forEachConcurrently(ordered, CONCURRENCY, async (target) => {
+    const orderedTargets = this.#order(targets);
+    const deferredUids = new Set(orderedTargets.map(({ metadata }) => metadata.uid!));
+    await forEachConcurrently(orderedTargets, CONCURRENCY, async (target) => {
       const status = await this.#reconcile(target, round);
       const readyCondition = (status ?? target.status)?.conditions?.find(({ type }) => type === 'Ready');
       counts[readyCondition?.status === 'True' ? 'ready' : 'not-ready'] += 1;
       if (status === undefined) return;
-      deferred.delete(target.metadata.uid!);
+      deferredUids.delete(target.metadata.uid!);
       await this.#writeStatus(target, status).catch((error: unknown) => round.failures.push(error));
     });
     this.#counts = counts;
-    this.#deferred = deferred;
+    this.#deferred = deferredUids;
 
-    const declared = new Set(targets.map((target) => this.#clusterName(target)));
+    const declaredNames = new Set(targets.map((target) => this.#getClusterName(target)));
     const uids = new Set(targets.map(({ metadata }) => metadata.uid!));
-    this.#probes.retain(declared);
+    this.#probes.retain(declaredNames);
     this.#registrar.retain(uids);
     this.#firstBackups.retain(uids);
     this.#budget.prune();
-    await this.#forgetUndeclared(round, declared);
+    await this.#forgetUndeclared(round, declaredNames);
     if (round.failures.length > 0) throw round.failures[0];
   }
 
@@ -153,7 +155,7 @@ export class TargetReconciler {
       if (performance.now() - this.#apiReachedAt > UNKNOWN_AFTER_MS) {
         const message = `The etcd-kloset API is unavailable: ${classifyError(error, 'ApiFailed').message}`;
         await forEachConcurrently(targets, CONCURRENCY, (target) =>
-          this.#writeStatus(target, unknownStatus(target, message)).catch(() => undefined),
+          this.#writeStatus(target, buildUnknownStatus(target, message)).catch(() => undefined),
         );
       }
       throw error;
@@ -166,18 +168,22 @@ export class TargetReconciler {
    */
   #order(targets: readonly BackupTarget[]): BackupTarget[] {
     const ranks = new Map([...this.#deferred].map((uid, rank) => [uid, rank]));
-    const rank = ({ metadata }: BackupTarget): number => ranks.get(metadata.uid!) ?? ranks.size;
-    const age = ({ metadata }: BackupTarget): string => `${metadata.creationTimestamp!} ${metadata.name}`;
-    const sorted = targets.toSorted((a, b) => rank(a) - rank(b) || (age(a) < age(b) ? -1 : 1));
-    return interleaveByNamespace(sorted, ({ metadata }) => metadata.namespace!);
+    const getTargetRank = ({ metadata }: BackupTarget): number => ranks.get(metadata.uid!) ?? ranks.size;
+    const getCreationSortKey = ({ metadata }: BackupTarget): string =>
+      `${metadata.creationTimestamp!} ${metadata.name}`;
+    const sortedTargets = targets.toSorted(
+      (a, b) =>
+        getTargetRank(a) - getTargetRank(b) || (getCreationSortKey(a) < getCreationSortKey(b) ? -1 : 1),
+    );
+    return interleaveByNamespace(sortedTargets, ({ metadata }) => metadata.namespace!);
   }
 
   /** @returns undefined if the target must wait for its namespace's budget */
   async #reconcile(target: BackupTarget, round: Round): Promise<TargetStatus | undefined> {
     const { config, management } = this.#options;
-    const cluster = this.#clusterName(target);
+    const cluster = this.#getClusterName(target);
     let view = round.views.get(cluster);
-    let missing: readonly string[] = [];
+    let missingSecrets: readonly string[] = [];
     let problem: Problem | undefined;
     const isRestoring = this.#listPausedClusters()?.includes(cluster) === true;
     try {
@@ -197,9 +203,9 @@ export class TargetReconciler {
         });
         await requireOwnName(this.#options.api, cluster, rule, namespaceUid);
       }
-      const synced = await this.#registrar.sync(target, declaration, view);
-      if (synced === undefined) return undefined;
-      ({ view, missing } = synced);
+      const syncResult = await this.#registrar.sync(target, declaration, view);
+      if (syncResult === undefined) return undefined;
+      ({ view, missing: missingSecrets } = syncResult);
       if (target.spec.suspend !== true && !isRestoring)
         this.#probes.refresh(view, target.metadata.namespace!);
     } catch (error) {
@@ -214,7 +220,7 @@ export class TargetReconciler {
     } catch (error) {
       round.failures.push(error);
     }
-    return buildTargetStatus(target, { cluster, view, probe, problem, missing, firstBackup });
+    return buildTargetStatus(target, { cluster, view, probe, problem, missing: missingSecrets, firstBackup });
   }
 
   /**
@@ -223,14 +229,14 @@ export class TargetReconciler {
    * @throws TargetProblem `NoRoom`
    */
   #admit(round: Round, target: BackupTarget): void {
-    const admitted = this.#admittedIn(round, target);
-    const quota = this.#maxClusters(target.metadata.namespace!);
-    if (!admitted.has(this.#clusterName(target)) && admitted.size >= quota)
+    const admittedTargets = this.#getAdmittedNames(round, target);
+    const quota = this.#getMaxClusters(target.metadata.namespace!);
+    if (!admittedTargets.has(this.#getClusterName(target)) && admittedTargets.size >= quota)
       throw new TargetProblem(
         'NoRoom',
         `This namespace has reached its quota of ${quota} clusters. An administrator can raise maxClusters in controller.rules.`,
       );
-    admitted.add(this.#clusterName(target));
+    admittedTargets.add(this.#getClusterName(target));
   }
 
   /** Returns undefined if the controller's role is from an earlier release, and cannot read namespaces. */
@@ -243,8 +249,8 @@ export class TargetReconciler {
     try {
       return (
         knownNamespaceUid ??
-        (await this.#options.management.kube.find<KubeObject>(namespacePath(metadata.namespace!)))?.metadata
-          .uid
+        (await this.#options.management.kube.find<KubeObject>(buildNamespacePath(metadata.namespace!)))
+          ?.metadata.uid
       );
     } catch (error) {
       if (hasKubeStatus(error, 403)) return undefined;
@@ -257,7 +263,7 @@ export class TargetReconciler {
     return listPausedClusters();
   }
 
-  #admittedIn({ admitted }: Round, { metadata }: BackupTarget): Set<string> {
+  #getAdmittedNames({ admitted }: Round, { metadata }: BackupTarget): Set<string> {
     const names = admitted.get(metadata.namespace!) ?? new Set();
     admitted.set(metadata.namespace!, names);
     return names;
@@ -265,8 +271,8 @@ export class TargetReconciler {
 
   async #forgetUndeclared({ views, failures }: Round, declared: ReadonlySet<string>): Promise<void> {
     const { api, management, log } = this.#options;
-    const undeclared = [...views.values()].filter(({ name }) => !declared.has(name));
-    await forEachConcurrently(undeclared, CONCURRENCY, async (view) => {
+    const undeclaredClusters = [...views.values()].filter(({ name }) => !declared.has(name));
+    await forEachConcurrently(undeclaredClusters, CONCURRENCY, async (view) => {
       try {
         if (await unregisterIfDeleted(api, management, view))
           log.info(
@@ -281,12 +287,12 @@ export class TargetReconciler {
     });
   }
 
-  #maxClusters(namespace: string): number {
+  #getMaxClusters(namespace: string): number {
     const { config, management } = this.#options;
     return findRule(config.rules, { management: management.name, namespace }).maxClusters;
   }
 
-  #clusterName({ metadata }: BackupTarget): string {
+  #getClusterName({ metadata }: BackupTarget): string {
     return formatClusterName(this.#options.management.name, metadata);
   }
 

@@ -1,7 +1,7 @@
 import { haveDifferentTargets, TARGET_UID } from '@etcd-kloset/platform';
 import { type ClusterProbe, type ClusterView } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
-import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
+import { type NewCondition, buildProgressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { type BackupTarget, type SnapshotStatus, type TargetStatus } from '../resources/backup-target.ts';
 import { type Problem } from '../target-problem.ts';
 
@@ -33,11 +33,11 @@ export function buildTargetStatus(target: BackupTarget, findings: Findings, now 
     ...(firstBackup && { firstBackup }),
   };
   if (view === undefined) return { ...sharedFields, conditions };
-  const { newest, newestProven, objective, nextRun, drill, followed } = view.status;
+  const { newest: newestSnapshot, newestProven, objective, nextRun, drill, followed } = view.status;
   return {
     ...sharedFields,
     objective,
-    ...(newest === undefined ? {} : { newest: toSnapshotStatus(newest) }),
+    ...(newestSnapshot === undefined ? {} : { newest: toSnapshotStatus(newestSnapshot) }),
     ...(newestProven === undefined ? {} : { newestProven: toSnapshotStatus(newestProven) }),
     ...(nextRun === undefined ? {} : { nextRun }),
     // The time of the last stored change is left out, because it would cause a status update every minute.
@@ -55,8 +55,8 @@ export function buildTargetStatus(target: BackupTarget, findings: Findings, now 
  * Builds the status for an API outage. The conditions become Unknown, so that stale values do not look
  * current.
  */
-export function unknownStatus(target: BackupTarget, message: string, now = new Date()): TargetStatus {
-  const unknown = { status: 'Unknown', reason: 'ApiFailed', message } as const;
+export function buildUnknownStatus(target: BackupTarget, message: string, now = new Date()): TargetStatus {
+  const unknownCondition = { status: 'Unknown', reason: 'ApiFailed', message } as const;
   return {
     ...target.status,
     observedGeneration: target.metadata.generation,
@@ -64,9 +64,9 @@ export function unknownStatus(target: BackupTarget, message: string, now = new D
       target,
       target.status?.conditions,
       [
-        { type: 'Ready', ...unknown },
-        { type: 'Protected', ...unknown },
-        progressCondition('Reconciling', unknown),
+        { type: 'Ready', ...unknownCondition },
+        { type: 'Protected', ...unknownCondition },
+        buildProgressCondition('Reconciling', unknownCondition),
       ],
       now,
     ),
@@ -82,7 +82,7 @@ const STALLED_REASONS: readonly string[] = ['NotAllowed', 'Invalid', 'NameTaken'
 function buildProgressConditions(readyCondition: NewCondition): NewCondition[] {
   if (readyCondition.status === 'True') return [];
   return [
-    progressCondition(
+    buildProgressCondition(
       STALLED_REASONS.includes(readyCondition.reason) ? 'Stalled' : 'Reconciling',
       readyCondition,
     ),
@@ -116,10 +116,11 @@ function buildReadyCondition(
       message: 'The cluster is registered, and its backups are suspended.',
     };
   if (probe === undefined) {
-    const last = status?.conditions?.find((each) => each.type === type);
+    const previousCondition = status?.conditions?.find((each) => each.type === type);
     // Keep `Ready` true until the first probe finishes, so that a controller restart does not make the
     // condition flap.
-    if (last?.status === 'True' && last.observedGeneration === metadata.generation) return last;
+    if (previousCondition?.status === 'True' && previousCondition.observedGeneration === metadata.generation)
+      return previousCondition;
     return { type, status: 'Unknown', reason: 'Asked', message: 'Checking the connection to etcd.' };
   }
   const { diagnosis } = probe;
@@ -127,11 +128,11 @@ function buildReadyCondition(
     return { type, status: 'False', reason: 'PermissionDenied', message: formatWithAdvice(diagnosis) };
   if (probe.reachable) {
     const warning = diagnosis === undefined ? '' : ` ${formatWithAdvice(diagnosis)}`;
-    const without =
+    const missingSecretsNote =
       missing.length === 0
         ? ''
         : ` These optional Secrets do not exist and are not backed up: ${missing.join(', ')}.`;
-    const message = `The cluster is registered, and etcd is reachable.${warning}${without}`;
+    const message = `The cluster is registered, and etcd is reachable.${warning}${missingSecretsNote}`;
     return { type, status: 'True', reason: 'Reached', message };
   }
   return {
@@ -182,7 +183,7 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
       message:
         'This BackupTarget is not registered yet. The existing backups belong to an earlier resource of the same name.',
     };
-  const { health, newest, newestProven } = view.status;
+  const { health, newest: newestSnapshot, newestProven } = view.status;
   const warnings = health.warnings.map((warning) => ` ${describeProblem(warning)}`).join('');
   const [problem] = health.problems;
   if (problem !== undefined) {
@@ -199,7 +200,7 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
   // The summary of a healthy cluster has an age, which would change the resource in every round.
   const backup =
-    newestProven === undefined ? `${newest!.time} was imported` : `${newestProven.time} is verified`;
+    newestProven === undefined ? `${newestSnapshot!.time} was imported` : `${newestProven.time} is verified`;
   // wording: released
   return { type, status: 'True', reason: 'Proven', message: `The backup of ${backup}.${warnings}` };
 }

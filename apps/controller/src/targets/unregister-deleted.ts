@@ -2,7 +2,7 @@ import { ApiProblem } from '@etcd-kloset/client';
 import { type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
 import { hasKubeStatus } from '../errors.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
-import { resourcePath } from '../resources/api-group.ts';
+import { buildResourcePath } from '../resources/api-group.ts';
 import { DECLARED_IN, parseClusterName } from './cluster-declaration.ts';
 
 /**
@@ -34,10 +34,10 @@ async function resourceExists(
   { kube, name: management }: ManagementCluster,
   cluster: string,
 ): Promise<boolean> {
-  const place = parseClusterName(cluster, management);
-  if (place === undefined) return false;
+  const targetLocation = parseClusterName(cluster, management);
+  if (targetLocation === undefined) return false;
   try {
-    await kube.get(resourcePath('backuptargets', place));
+    await kube.get(buildResourcePath('backuptargets', targetLocation));
     return true;
   } catch (error) {
     if (hasKubeStatus(error, 404)) return false;

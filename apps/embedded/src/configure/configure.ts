@@ -207,6 +207,7 @@ function parseTlsOptions(options: Options): Pick<ClusterInput, 'tls'> {
   if ((certFile === undefined) !== (keyFile === undefined)) {
     throw usageError('--cert and --key must be given together.');
   }
-  const isMeant = insecureSkipVerify || [caFile, certFile, serverName].some((each) => each !== undefined);
-  return isMeant ? { tls: { caFile, certFile, keyFile, serverName, insecureSkipVerify } } : {};
+  const isTlsRequested =
+    insecureSkipVerify || [caFile, certFile, serverName].some((each) => each !== undefined);
+  return isTlsRequested ? { tls: { caFile, certFile, keyFile, serverName, insecureSkipVerify } } : {};
 }

@@ -25,7 +25,7 @@ const NAME = 'first';
 
 export async function readOrCreateAdminKey(state: StateFolder): Promise<FirstKey> {
   const { file, found } = await readAdminKeyFile(state);
-  if (found !== '') return { config: adminKeyConfig(hashApiKey(found)), file, token: undefined };
+  if (found !== '') return { config: buildAdminKeyConfig(hashApiKey(found)), file, token: undefined };
   const { token, hash } = newApiKey(NAME);
   const handle = await open(file, 'w', 0o600);
   try {
@@ -34,7 +34,7 @@ export async function readOrCreateAdminKey(state: StateFolder): Promise<FirstKey
   } finally {
     await handle.close();
   }
-  return { config: adminKeyConfig(hash), file, token };
+  return { config: buildAdminKeyConfig(hash), file, token };
 }
 
 export interface FormerKey {
@@ -69,7 +69,7 @@ async function readAdminKeyFile(
 }
 
 /** This API key is the only one at first, so it has the permissions to handle a whole incident. */
-function adminKeyConfig(hash: string): ApiKeyConfig {
+function buildAdminKeyConfig(hash: string): ApiKeyConfig {
   return { name: NAME, role: ['admin', 'reader'], showSecrets: true, hash, clusters: undefined };
 }
 
@@ -87,16 +87,16 @@ export async function readOrCreateDefinitionKeys(
   if (existsSync(publicKeyFile)) return { signingKeyFile, publicKeyFile };
   if (!existsSync(signingKeyFile)) await writeSecretFile(signingKeyFile, newDefinitionKeys().signingKey);
   const key = parseSigningKey(await readFile(signingKeyFile, 'utf8'));
-  const known = createPublicKey(key);
+  const publicKey = createPublicKey(key);
   const storage = await openStorageWithRetry(ownStore.folder);
   try {
     const store = await openStore(storage);
     const ring = await openCredentialFile(store, ownStore.writerKeyFile, 'writer', () => undefined);
-    for (const found of await listUnsignedDefinitions(store, ring, [known]))
-      await signDefinition(store, ring, found, key, new Date());
+    for (const unsignedDefinition of await listUnsignedDefinitions(store, ring, [publicKey]))
+      await signDefinition(store, ring, unsignedDefinition, key, new Date());
   } finally {
     await storage.close();
   }
-  await writePublicFile(publicKeyFile, known.export({ type: 'spki', format: 'pem' }).toString());
+  await writePublicFile(publicKeyFile, publicKey.export({ type: 'spki', format: 'pem' }).toString());
   return { signingKeyFile, publicKeyFile };
 }

@@ -37,19 +37,19 @@ export function listEndpoints(ports: readonly Ports[]): string[] {
 export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Promise<DemoEtcd> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   for (const { client, peer } of ports) for (const port of [client, peer]) await waitForFreePort(port);
-  const memberName = (index: number): string => `control-plane-${index + 1}`;
-  const peerUrl = ({ peer }: Ports): string => `http://127.0.0.1:${peer}`;
-  const all = ports.map((each, index) => `${memberName(index)}=${peerUrl(each)}`).join();
+  const getMemberName = (index: number): string => `control-plane-${index + 1}`;
+  const buildPeerUrl = ({ peer }: Ports): string => `http://127.0.0.1:${peer}`;
+  const initialCluster = ports.map((each, index) => `${getMemberName(index)}=${buildPeerUrl(each)}`).join();
   const endpoints = listEndpoints(ports);
   const members = ports.map((each, index) => {
-    const log = openSync(path.join(folder, `${memberName(index)}.log`), 'a', 0o600);
+    const log = openSync(path.join(folder, `${getMemberName(index)}.log`), 'a', 0o600);
     const child = spawn(
       'etcd',
       [
-        ...['--name', memberName(index), '--data-dir', path.join(folder, memberName(index))],
+        ...['--name', getMemberName(index), '--data-dir', path.join(folder, getMemberName(index))],
         ...['--listen-client-urls', endpoints[index]!, '--advertise-client-urls', endpoints[index]!],
-        ...['--listen-peer-urls', peerUrl(each), '--initial-advertise-peer-urls', peerUrl(each)],
-        ...['--initial-cluster', all, '--unsafe-no-fsync'],
+        ...['--listen-peer-urls', buildPeerUrl(each), '--initial-advertise-peer-urls', buildPeerUrl(each)],
+        ...['--initial-cluster', initialCluster, '--unsafe-no-fsync'],
         // The cluster is mostly idle, so slow heartbeats save CPU time.
         ...['--heartbeat-interval', '500', '--election-timeout', '5000'],
       ],
@@ -65,29 +65,33 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
     await Promise.all(
       members.map(async ({ child }) => {
         if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-        const ended = once(child, 'exit');
+        const exitPromise = once(child, 'exit');
         // SIGKILL loses nothing that was written. On SIGTERM, the members would first transfer the
         // leadership.
         child.kill('SIGKILL');
-        await ended;
+        await exitPromise;
       }),
     );
   };
   try {
     const deadline = Date.now() + START_TIMEOUT_MS;
     for (const [index, { child, failure }] of members.entries()) {
-      const fail = (): never => {
+      const throwStartError = (): never => {
         throw etcdStartError(
-          `An etcd member of the demo did not start. See ${folder}/${memberName(index)}.log`,
+          `An etcd member of the demo did not start. See ${folder}/${getMemberName(index)}.log`,
         );
       };
       const hasStarted = async (): Promise<boolean> => {
         if (await isHealthy(endpoints[index]!)) return true;
         if (child.pid === undefined) throw etcdMissingError(await failure);
-        if (child.exitCode !== null || child.signalCode !== null) fail();
+        if (child.exitCode !== null || child.signalCode !== null) throwStartError();
         return false;
       };
-      await pollUntil(hasStarted, { intervalMs: POLL_MS, timeoutMs: deadline - Date.now(), onTimeout: fail });
+      await pollUntil(hasStarted, {
+        intervalMs: POLL_MS,
+        timeoutMs: deadline - Date.now(),
+        onTimeout: throwStartError,
+      });
     }
   } catch (error) {
     await stop();
@@ -109,13 +113,13 @@ export async function writeChanges(
   const { Etcd3 } = (await import('etcd3')).default;
   const etcd = new Etcd3({ hosts: endpoint, grpcOptions: { 'grpc.enable_http_proxy': 0 } });
   try {
-    const before = Number((await etcd.kv.range({ key: Buffer.from('/') })).header.revision);
+    const initialRevision = Number((await etcd.kv.range({ key: Buffer.from('/') })).header.revision);
     const revisions: number[] = [];
-    let revision = before;
+    let revision = initialRevision;
     for (const changes of batches) {
-      for (let at = 0; at < changes.length; at += OPERATIONS_PER_TRANSACTION) {
+      for (let index = 0; index < changes.length; index += OPERATIONS_PER_TRANSACTION) {
         const success = changes
-          .slice(at, at + OPERATIONS_PER_TRANSACTION)
+          .slice(index, index + OPERATIONS_PER_TRANSACTION)
           .map(([key, value]) =>
             value === undefined
               ? { request_delete_range: { key: Buffer.from(key) } }
@@ -125,7 +129,7 @@ export async function writeChanges(
       }
       revisions.push(revision);
     }
-    if (before > 1) await etcd.kv.compact({ revision: before });
+    if (initialRevision > 1) await etcd.kv.compact({ revision: initialRevision });
     return revisions;
   } finally {
     etcd.close();

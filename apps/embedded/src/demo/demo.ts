@@ -52,14 +52,14 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
     await Promise.all(runningEtcds.map((etcd) => etcd.stop()));
   };
   try {
-    const started = Object.entries(CLUSTERS).map(async ([name, { stopped }]) => {
+    const startedClusters = Object.entries(CLUSTERS).map(async ([name, { stopped }]) => {
       const etcd =
         isNew || stopped !== true ? await startDemoEtcd(state.file(`etcd/${name}`), ports[name]!) : undefined;
       if (etcd !== undefined) runningEtcds.push(etcd);
       return { etcd, stopped };
     });
-    await Promise.allSettled(started);
-    const allClusters = await Promise.all(started);
+    await Promise.allSettled(startedClusters);
+    const allClusters = await Promise.all(startedClusters);
     if (isNew) {
       note(
         `Creating several weeks of backups for ${allClusters.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,

@@ -2,7 +2,13 @@ import { cp, mkdtemp, rm, utimes } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { clusterByName, openStore, ownerRing, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  openStore,
+  createOwnerRing,
+  readSummary,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
 import { type Configuration } from '@etcd-kloset/platform';
@@ -46,16 +52,20 @@ export async function fillHistory(
   const backups: Backup[] = [];
   const storage = await openStorage(folder);
   try {
-    const ring = ownerRing(await openMasterKeys(storage, identityFile));
+    const ring = createOwnerRing(await openMasterKeys(storage, identityFile));
     const tools = await findDrillTools();
     const minute = MINUTE * 60_000;
     const startedAt = Date.now();
     const end = Math.floor((startedAt - minute) / HOUR_MS) * HOUR_MS + minute;
-    const [first] = BACKUP_HOURS;
+    const [firstBackupHour] = BACKUP_HOURS;
     const simulations = Object.entries(CLUSTERS).map(([name, cluster]) => ({
       name,
       cluster,
-      kubernetes: new SimulatedKubernetes(name, cluster.apps, new Date(end - (first! + 1) * HOUR_MS)),
+      kubernetes: new SimulatedKubernetes(
+        name,
+        cluster.apps,
+        new Date(end - (firstBackupHour! + 1) * HOUR_MS),
+      ),
     }));
     const simulateHours = async (hours: readonly number[]): Promise<void> =>
       forEachConcurrently(simulations, { atOnce: CONCURRENCY }, async ({ name, cluster, kubernetes }) => {
@@ -68,7 +78,7 @@ export async function fillHistory(
           // Within the change log, all writes are made minute by minute, after the previous snapshot.
           if (!hasChangeLog || hoursAgo === CHANGE_LOG_HOURS) {
             kubernetes.advanceTo(now());
-            for (const { apply } of incidentsAt(cluster, hoursAgo)) apply(kubernetes);
+            for (const { apply } of listIncidentsAtHour(cluster, hoursAgo)) apply(kubernetes);
             await writeChanges(endpoint, [kubernetes.takeChanges()]);
           }
           const store = await openStore(backdateStorage(storage, folder, now));
@@ -135,7 +145,10 @@ async function measureDailySizes(storage: Storage, backups: readonly Backup[]): 
   });
 }
 
-function incidentsAt({ incidents = [] }: DemoCluster, hours: number): NonNullable<DemoCluster['incidents']> {
+function listIncidentsAtHour(
+  { incidents = [] }: DemoCluster,
+  hours: number,
+): NonNullable<DemoCluster['incidents']> {
   return incidents.filter(({ hoursAgo }) => hoursAgo === hours);
 }
 

@@ -41,8 +41,11 @@ export async function simulateChangeLog({
   try {
     const position = { etcdCluster: base.etcd.clusterId!, revision: base.revision };
     let segment = new PendingSegment(position, Promise.resolve(base.etcd.timeline), findEndCheckpoint(base));
-    const from = BigInt(base.revision + 1);
-    for await (const watchedRevision of convertWatchEventsToRows(client.watch({ from }), from)) {
+    const startRevision = BigInt(base.revision + 1);
+    for await (const watchedRevision of convertWatchEventsToRows(
+      client.watch({ from: startRevision }),
+      startRevision,
+    )) {
       if (watchedRevision.rows.length === 0) continue;
       const revision = Number(watchedRevision.revision);
       const minute = revisions.findIndex((last) => last >= revision);

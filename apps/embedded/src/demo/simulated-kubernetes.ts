@@ -84,7 +84,7 @@ export class SimulatedKubernetes {
     const isInNamespace = (key: string): boolean =>
       key.includes(`/${namespace}/`) || key.endsWith(`/namespaces/${namespace}`);
     for (const key of [...this.#keys.keys()].filter(isInNamespace)) this.#delete(key);
-    for (const [at, app] of this.#apps) if (app.namespace === namespace) this.#apps.delete(at);
+    for (const [index, app] of this.#apps) if (app.namespace === namespace) this.#apps.delete(index);
   }
 
   putConfigMap(namespace: string, name: string, data: Readonly<Record<string, string>>): void {
@@ -94,7 +94,7 @@ export class SimulatedKubernetes {
   /** Emits one event for each failed container start. */
   crashLoop(namespace: string, name: string, times: number): void {
     for (let time = 0; time < times; time++) {
-      const pod = `${name}-${this.#randomHex(10)}`;
+      const pod = `${name}-${this.#generateRandomHex(10)}`;
       this.#emitEvent(
         namespace,
         pod,
@@ -114,7 +114,7 @@ export class SimulatedKubernetes {
       'routes.yaml': `routes:\n  - path: /${name}\n    retries: 3\n`,
     };
     this.putConfigMap(namespace, name, settings);
-    const password = Buffer.from(this.#randomHex(24)).toString('base64');
+    const password = Buffer.from(this.#generateRandomHex(24)).toString('base64');
     this.#putObject(`secrets/${namespace}/${name}`, 'v1', 'Secret', metadata, {
       type: 'Opaque',
       data: { password },
@@ -156,7 +156,7 @@ export class SimulatedKubernetes {
     const pods = `/registry/pods/${namespace}/${name}-`;
     for (const key of [...this.#keys.keys()].filter((each) => each.startsWith(pods))) this.#delete(key);
     for (let replica = 0; replica < REPLICAS; replica++) {
-      const pod = `${name}-${this.#randomHex(10)}`;
+      const pod = `${name}-${this.#generateRandomHex(10)}`;
       const nodeName = NODES[Math.floor(this.#random() * NODES.length)]!;
       this.#putObject(
         `pods/${namespace}/${pod}`,
@@ -181,7 +181,7 @@ export class SimulatedKubernetes {
   /** Stores a release as Helm does, which keeps the last ten of each chart. */
   #storeHelmRelease(namespace: string, chart: string, version: number, image: string): void {
     const releaseKey = (at: number): string => `secrets/${namespace}/sh.helm.release.v1.${chart}.v${at}`;
-    const text = `${image}\n`.repeat(20) + this.#randomHex(64).repeat(20);
+    const text = `${image}\n`.repeat(20) + this.#generateRandomHex(64).repeat(20);
     const release = Buffer.from(text).toString('base64');
     const metadata = {
       name: `sh.helm.release.v1.${chart}.v${version}`,
@@ -196,7 +196,7 @@ export class SimulatedKubernetes {
   }
 
   #emitEvent(namespace: string, pod: string, reason: string, message: string, hours = 1): void {
-    const name = `${pod}.${this.#randomHex(16)}`;
+    const name = `${pod}.${this.#generateRandomHex(16)}`;
     const time = this.#now.toISOString();
     const key = this.#putObject(
       `events/${namespace}/${name}`,
@@ -235,11 +235,11 @@ export class SimulatedKubernetes {
     this.#changes.set(key, undefined);
   }
 
-  #randomHex(count: number): string {
+  #generateRandomHex(count: number): string {
     return createHash('sha256').update(`${this.#seed} ${this.#count++}`).digest('hex').slice(0, count);
   }
 
   #random(): number {
-    return Number.parseInt(this.#randomHex(8), 16) / 2 ** 32;
+    return Number.parseInt(this.#generateRandomHex(8), 16) / 2 ** 32;
   }
 }

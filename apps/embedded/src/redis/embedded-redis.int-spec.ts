@@ -10,7 +10,7 @@ import { describeWith, freePorts, requireRedis } from '@etcd-kloset/testing';
 import { identifyProcess } from '../state/process-identity.ts';
 import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
 import { type OwnRedis, startEmbeddedRedis } from './embedded-redis.ts';
-import { redisUrl, startRedisProcess } from './redis-process.ts';
+import { buildRedisUrl, startRedisProcess } from './redis-process.ts';
 
 await describeWith(requireRedis(), 'the embedded Redis', (program) => {
   let folder: string;
@@ -77,7 +77,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
     const access = { port: (await freePorts(1))[0]!, password: 'secret' };
     await mkdir(state.file('redis'));
     const left = await startRedisProcess(program, state.file('redis'), access);
-    await connect({ url: redisUrl(access) }).client.set('key', 'value');
+    await connect({ url: buildRedisUrl(access) }).client.set('key', 'value');
     const note = { ...access, process: identifyProcess(left.pid) };
     await writeFile(state.file('redis.json'), JSON.stringify(note));
     const next = await start();

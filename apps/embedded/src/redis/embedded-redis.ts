@@ -13,7 +13,7 @@ import {
   isRedisReady,
   type RedisAccess,
   type RedisProcess,
-  redisUrl,
+  buildRedisUrl,
   startRedisProcess,
 } from './redis-process.ts';
 
@@ -48,35 +48,35 @@ export async function startEmbeddedRedis(
   await stopOrphanedRedis(state, note);
   await mkdir(state.file(DATA), { recursive: true, mode: 0o700 });
   const access: RedisAccess = { port: await findFreePort(), password: randomBytes(24).toString('base64url') };
-  const stopping = new AbortController();
-  const isStopping = (): boolean => stopping.signal.aborted;
-  const start = async (): Promise<RedisProcess> => {
-    const started = await startRedisProcess(program, state.file(DATA), access);
-    await writeRedisRecord(state, { ...access, process: identifyProcess(started.pid) });
-    return started;
+  const stopController = new AbortController();
+  const isStopping = (): boolean => stopController.signal.aborted;
+  const startAndRecordRedis = async (): Promise<RedisProcess> => {
+    const startedProcess = await startRedisProcess(program, state.file(DATA), access);
+    await writeRedisRecord(state, { ...access, process: identifyProcess(startedProcess.pid) });
+    return startedProcess;
   };
-  let current = await start();
-  const keptUp = (async () => {
+  let currentProcess = await startAndRecordRedis();
+  const restartLoop = (async () => {
     for (;;) {
-      await current.ended;
+      await currentProcess.ended;
       if (isStopping()) return;
       note('Redis exited unexpectedly; restarting it');
       await sleep(RESTART_PAUSE_MS);
       if (isStopping()) return;
       try {
-        current = await start();
-        if (isStopping()) await current.stop();
+        currentProcess = await startAndRecordRedis();
+        if (isStopping()) await currentProcess.stop();
       } catch (error) {
         note(error instanceof Error ? error.message : String(error));
       }
     }
   })();
   return {
-    url: redisUrl(access),
+    url: buildRedisUrl(access),
     stop: async () => {
-      stopping.abort();
-      await current.stop();
-      await keptUp;
+      stopController.abort();
+      await currentProcess.stop();
+      await restartLoop;
       await rm(state.file(NOTE), { force: true });
     },
   };
@@ -87,26 +87,26 @@ export async function startEmbeddedRedis(
  * and never killed.
  */
 async function stopOrphanedRedis(state: StateFolder, note: (sentence: string) => void): Promise<void> {
-  const noted = await readRedisRecord(state);
-  if (noted === undefined || !isAlive(noted.process)) return;
-  note(`stopping the Redis left over from an earlier run, process ${noted.process.pid}`);
+  const redisRecord = await readRedisRecord(state);
+  if (redisRecord === undefined || !isAlive(redisRecord.process)) return;
+  note(`stopping the Redis left over from an earlier run, process ${redisRecord.process.pid}`);
   const hasEnded = async (): Promise<boolean> => {
     // Repeat the command, because Redis rejects it while it loads its data.
-    if (isAlive(noted.process)) await requestShutdown(noted);
-    return !isAlive(noted.process);
+    if (isAlive(redisRecord.process)) await requestShutdown(redisRecord);
+    return !isAlive(redisRecord.process);
   };
   await pollUntil(hasEnded, {
     intervalMs: 50,
     timeoutMs: END_LIMIT_MS,
     onTimeout: () => {
-      throw orphanStillRunningError(noted.process, state);
+      throw orphanStillRunningError(redisRecord.process, state);
     },
   });
 }
 
 async function requestShutdown(access: RedisAccess): Promise<void> {
   if (!(await isRedisReady(access))) return;
-  const redis = connectRedis({ url: redisUrl(access), failFast: true, name: 'etcd-kloset-start' });
+  const redis = connectRedis({ url: buildRedisUrl(access), failFast: true, name: 'etcd-kloset-start' });
   // Redis responds by closing the connection.
   await redis.client.shutdown('NOSAVE').catch(() => undefined);
   redis.client.disconnect();
@@ -130,20 +130,20 @@ async function readRedisRecord(state: StateFolder): Promise<RedisRecord | undefi
 }
 
 async function writeRedisRecord(state: StateFolder, noted: RedisRecord): Promise<void> {
-  const unfinished = state.file(`${NOTE}.new`);
-  await writeFile(unfinished, JSON.stringify(noted), { mode: 0o600 });
-  await rename(unfinished, state.file(NOTE));
+  const temporaryFile = state.file(`${NOTE}.new`);
+  await writeFile(temporaryFile, JSON.stringify(noted), { mode: 0o600 });
+  await rename(temporaryFile, state.file(NOTE));
 }
 
 /**
  * A free port below the ephemeral range, so that it is still free when Redis restarts.
  *
- * @param taken ports that are reserved but not yet in use
+ * @param takenPorts ports that are reserved but not yet in use
  */
-export async function findFreePort(taken: ReadonlySet<number> = new Set()): Promise<number> {
+export async function findFreePort(takenPorts: ReadonlySet<number> = new Set()): Promise<number> {
   for (;;) {
     const port = randomInt(10_000, 15_000);
-    if (!taken.has(port) && (await isPortFree(port))) return port;
+    if (!takenPorts.has(port) && (await isPortFree(port))) return port;
   }
 }
 
@@ -165,12 +165,12 @@ const NAMES = ['redis-server', 'valkey-server'];
 
 /** Finds the Redis executable. @throws EmbeddedError `start.no-redis` */
 export async function findRedisServer(env: NodeJS.ProcessEnv): Promise<string> {
-  const named = env[REDIS_SERVER_VARIABLE];
-  if (named !== undefined && named !== '') {
-    if (await isExecutable(named)) return named;
+  const configuredPath = env[REDIS_SERVER_VARIABLE];
+  if (configuredPath !== undefined && configuredPath !== '') {
+    if (await isExecutable(configuredPath)) return configuredPath;
     throw new EmbeddedError(
       'start.no-redis',
-      `${REDIS_SERVER_VARIABLE} is not an executable file: ${named}.`,
+      `${REDIS_SERVER_VARIABLE} is not an executable file: ${configuredPath}.`,
       {
         advice: 'Give the path of redis-server.',
       },

@@ -13,7 +13,7 @@ export interface RedisAccess {
   readonly password: string;
 }
 
-export function redisUrl({ port, password }: RedisAccess): string {
+export function buildRedisUrl({ port, password }: RedisAccess): string {
   return `redis://:${password}@127.0.0.1:${port}`;
 }
 
@@ -51,9 +51,9 @@ export async function startRedisProcess(
   if (child.pid === undefined) throw await startFailedError(folder, (await failedToSpawn)[0]);
   child.on('error', () => undefined);
   child.stdin!.on('error', () => undefined);
-  const ended = once(child, 'exit').then(() => undefined);
+  const exitPromise = once(child, 'exit').then(() => undefined);
   const release = terminateWithParent(child.pid);
-  void ended.then(release);
+  void exitPromise.then(release);
   child.stdin!.end(formatRedisConfig(access));
   try {
     await waitUntilReady(child, access, folder);
@@ -63,10 +63,10 @@ export async function startRedisProcess(
   }
   return {
     pid: child.pid,
-    ended,
+    ended: exitPromise,
     stop: async () => {
       child.kill('SIGTERM');
-      await ended;
+      await exitPromise;
     },
   };
 }
@@ -103,7 +103,7 @@ async function waitUntilReady(child: ChildProcess, access: RedisAccess, folder: 
 
 /** Whether a Redis on this port accepts the password and has loaded its data. */
 export async function isRedisReady(access: RedisAccess): Promise<boolean> {
-  const redis = connectRedis({ url: redisUrl(access), failFast: true, name: 'etcd-kloset-start' });
+  const redis = connectRedis({ url: buildRedisUrl(access), failFast: true, name: 'etcd-kloset-start' });
   try {
     await redis.client.ping();
     return true;
@@ -117,9 +117,9 @@ export async function isRedisReady(access: RedisAccess): Promise<boolean> {
 
 async function startFailedError(folder: string, cause?: Error): Promise<EmbeddedError> {
   const log = await readFile(path.join(folder, LOG), 'utf8').catch(() => '');
-  const last = log.trim().split('\n').slice(-5).join('\n  ');
+  const logTail = log.trim().split('\n').slice(-5).join('\n  ');
   return new EmbeddedError('start.redis-failed', `redis-server does not start with its data in ${folder}.`, {
-    advice: last === '' ? 'Run redis-server by hand to see why.' : `It says:\n  ${last}`,
+    advice: logTail === '' ? 'Run redis-server by hand to see why.' : `It says:\n  ${logTail}`,
     cause,
   });
 }

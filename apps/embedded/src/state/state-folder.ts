@@ -96,9 +96,9 @@ async function removeStaleLock(lock: string): Promise<void> {
   try {
     if (!(await tryCreateLockLink(ownLockFile, guard))) {
       await sleep(10);
-      const dropping = await readLockHolder(guard);
+      const guardHolder = await readLockHolder(guard);
       // The holder of the guard died while holding it.
-      if (dropping !== 'gone' && !isLockHolderAlive(dropping)) await rm(guard, { force: true });
+      if (guardHolder !== 'gone' && !isLockHolderAlive(guardHolder)) await rm(guard, { force: true });
       return;
     }
     const holder = await readLockHolder(lock);

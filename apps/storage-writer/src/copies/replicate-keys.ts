@@ -34,8 +34,12 @@ export async function replicateKeyFiles(
     log.warn(message, { from, to, ...extraFields });
   };
   try {
-    const { carried, onlyThere, damaged } = await copyKeyFiles(source, target, signal, keySelection);
-    for (const keyFile of carried)
+    const {
+      carried: copiedKeyFiles,
+      onlyThere,
+      damaged: damagedKeyFiles,
+    } = await copyKeyFiles(source, target, signal, keySelection);
+    for (const keyFile of copiedKeyFiles)
       log.info('Copied a key file to a replication target.', { from, to, keyFile });
     for (const keyFile of onlyThere)
       warnOnce(
@@ -44,7 +48,7 @@ export async function replicateKeyFiles(
           keyFile,
         },
       );
-    for (const reason of damaged) warnOnce('A key file was not copied.', { reason });
+    for (const reason of damagedKeyFiles) warnOnce('A key file was not copied.', { reason });
   } catch (error) {
     log.warn('Could not copy the key files. The next copy tries again.', { from, to, error });
   }
@@ -53,12 +57,12 @@ export async function replicateKeyFiles(
 /** Whether `from` replicates to `to`, directly or through other stores. */
 export function replicatesTo(config: ReplicateKeysContext['config'], from: string, to: string): boolean {
   const seenNames = new Set<string>();
-  const open = [from];
-  for (let name = open.pop(); name !== undefined; name = open.pop()) {
+  const storesToVisit = [from];
+  for (let name = storesToVisit.pop(); name !== undefined; name = storesToVisit.pop()) {
     if (name === to) return true;
     if (seenNames.has(name)) continue;
     seenNames.add(name);
-    open.push(...(config[name]?.replicateTo ?? []));
+    storesToVisit.push(...(config[name]?.replicateTo ?? []));
   }
   return false;
 }

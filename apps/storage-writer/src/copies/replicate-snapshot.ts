@@ -9,13 +9,13 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { KlosetStoreError, snapshotName, type Store } from '@etcd-kloset/kloset';
 import {
-  activeTraceparent,
+  getActiveTraceparent,
   type Configuration,
   type CopyQueues,
   isStoreOutage,
   type Logger,
   type Metrics,
-  outageDeadline,
+  resolveOutageDeadline,
   outageError,
   PlatformError,
   type StorePool,
@@ -50,9 +50,9 @@ export async function replicateSnapshot(
   if (result.outcome === 'gone') return result;
   metrics.copiedBytes.add(result.bytes, { store: to });
   const { objects, bytes } = result;
-  const copied = { cluster, store: to, from, snapshot, objects, bytes };
+  const eventData = { cluster, store: to, from, snapshot, objects, bytes };
   await recordArrival(redis, { store: to, cluster, snapshot });
-  await emitOnce(redis, 'copy.completed', copied, { traceparent: activeTraceparent() });
+  await emitOnce(redis, 'copy.completed', eventData, { traceparent: getActiveTraceparent() });
   // The target may have replication targets of its own.
   await queues.announce({ store: to, cluster, folder, snapshot });
   return result;
@@ -66,20 +66,20 @@ async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortS
   try {
     source = await stores.openWithoutKey(from);
     const target = await stores.openWithoutKey(to);
-    const copied = await copySnapshot(
+    const copyResult = await copySnapshot(
       source,
       target,
       { cluster: folder, snapshot },
       { signal, progress: progress.observe, warn: (sentence) => log.warn(sentence) },
     );
     await replicateKeyFiles(context, job.data, source, target, signal);
-    return { outcome: 'copied', ...copied };
+    return { outcome: 'copied', ...copyResult };
   } catch (error) {
     if (source !== undefined && (await isSnapshotGone(source, job.data, error, signal))) {
       return { outcome: 'gone', objects: 0, bytes: 0, present: 0 };
     }
     if (!isStoreOutage(error)) throw error;
-    throw outageError(error, await outageDeadline(job, COPY_OUTAGE_MS));
+    throw outageError(error, await resolveOutageDeadline(job, COPY_OUTAGE_MS));
   } finally {
     await progress.end();
   }

@@ -16,7 +16,7 @@ import {
   KEY_FOLDER,
   keyFileName,
   openStore,
-  ownerRing,
+  createOwnerRing,
   snapshotName,
   encryptMasterKeys,
 } from '@etcd-kloset/kloset';
@@ -116,7 +116,7 @@ export class CopyFixture {
   async backUp(): Promise<CopyJob> {
     await this.#etcd.etcdctl(['put', '/registry/pods/x', new Date().toISOString()]);
     const storage = await openStorage(this.pathInFolder('main'));
-    const [store, ring] = [await openStore(storage), ownerRing(this.#bundle)];
+    const [store, ring] = [await openStore(storage), createOwnerRing(this.#bundle)];
     const connection = { endpoints: this.#etcd.endpoints };
     const { id } = await backupCluster({ store, ring, cluster: 'prod', connection });
     await storage.close();

@@ -1,6 +1,6 @@
 import { type EtcdClient, EtcdError, type RankedMember } from '@etcd-kloset/etcd';
 import { type DatabaseUsage, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { memberLabel } from './spool-snapshot-stream.ts';
+import { getMemberLabel } from './spool-snapshot-stream.ts';
 
 /** Builds the description of the source cluster for a snapshot's summary. */
 export async function describeSourceCluster(
@@ -15,7 +15,7 @@ export async function describeSourceCluster(
   return {
     clusterId: client.clusterId,
     raftIndex: leader && Number(leader.raftIndex),
-    member: memberLabel(member),
+    member: getMemberLabel(member),
     memberId: member.id,
     endpoint: status?.endpoint,
     version: status?.version,
@@ -39,11 +39,11 @@ async function readDatabaseUsage(
   client: EtcdClient,
   ranked: readonly RankedMember[],
 ): Promise<DatabaseUsage | undefined> {
-  const [fullest] = ranked.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0));
-  if (fullest?.status === undefined) return undefined;
-  const { dbSize: bytes, dbSizeInUse: bytesInUse } = fullest.status;
+  const [fullestMember] = ranked.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0));
+  if (fullestMember?.status === undefined) return undefined;
+  const { dbSize: bytes, dbSizeInUse: bytesInUse } = fullestMember.status;
   try {
-    const quotaBytes = await client.quotaBytes(fullest.member);
+    const quotaBytes = await client.quotaBytes(fullestMember.member);
     return quotaBytes === undefined ? undefined : { bytes, bytesInUse, quotaBytes };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;

@@ -36,7 +36,7 @@ export function estimateLargestPrefixes(
   const step = Math.ceil(totalBytes / SAMPLES);
   const sizes = new Map<string, number>();
   const buffer = Buffer.alloc(KEY_BYTES);
-  const place = { keyStart: 0, keyEnd: 0 };
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
   let position = 0;
   for (const { count, u32, f64 } of rows.batches())
     for (let row = 0; row < count; row++) {
@@ -46,8 +46,8 @@ export function estimateLargestPrefixes(
       if (samples === 0) continue;
       const end = readSync(spool, buffer, 0, Math.min(length, KEY_BYTES), f64[row * ROW_F64 + LOCATION]!);
       const start = u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-      const key = findUserKey(buffer, start, end, place)
-        ? buffer.toString('latin1', place.keyStart, place.keyEnd)
+      const key = findUserKey(buffer, start, end, keyBounds)
+        ? buffer.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd)
         : '';
       const prefix = findPrefix(key, kubernetesPrefixes);
       sizes.set(prefix, (sizes.get(prefix) ?? 0) + samples * step);

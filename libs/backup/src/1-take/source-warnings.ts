@@ -36,11 +36,11 @@ export function warnIfOtherCluster(
   parent: SnapshotSummary | undefined,
   { revision }: Compared,
 ): void {
-  const before = parent?.etcd.clusterId;
+  const previousClusterId = parent?.etcd.clusterId;
   const now = facts.etcd.clusterId;
-  if (before !== undefined && now !== undefined && before !== now) {
+  if (previousClusterId !== undefined && now !== undefined && previousClusterId !== now) {
     warn?.(
-      `the cluster ${facts.clusterName} has a different id than in the previous snapshot (it was ${before} and is now ${now}): it was restored or rebuilt, or this is another cluster`,
+      `the cluster ${facts.clusterName} has a different id than in the previous snapshot (it was ${previousClusterId} and is now ${now}): it was restored or rebuilt, or this is another cluster`,
     );
   }
   if (parent?.source === 'cluster' && facts.source === 'cluster' && revision < parent.revision) {

@@ -23,8 +23,8 @@ export function chooseSpoolFolder(bytes: number, memory = '/dev/shm'): string {
   try {
     accessSync(memory, constants.W_OK);
     const { bavail, bsize } = statfsSync(memory);
-    const free = Math.min(bavail * bsize, process.availableMemory());
-    return bytes <= free * MEMORY_SHARE ? memory : tmpdir();
+    const freeBytes = Math.min(bavail * bsize, process.availableMemory());
+    return bytes <= freeBytes * MEMORY_SHARE ? memory : tmpdir();
   } catch {
     return tmpdir();
   }
@@ -66,18 +66,18 @@ export class SpoolFile {
     this.#late = setTimeout(() => void this.#flushCachedBytes(), cache.keepsMs).unref();
   }
 
-  static open(folder: string, cache: PageCache = pageCacheForFolder(folder)): SpoolFile {
+  static open(folder: string, cache: PageCache = choosePageCache(folder)): SpoolFile {
     return new SpoolFile(openPrivateFile(folder), cache);
   }
 
   /** Writes the next bytes. The caller must not modify them until the promise resolves. */
   async write(bytes: Uint8Array, position: number): Promise<void> {
-    const writing = this.#write(bytes, position);
-    this.#writing.add(writing);
+    const writePromise = this.#write(bytes, position);
+    this.#writing.add(writePromise);
     try {
-      await writing;
+      await writePromise;
     } finally {
-      this.#writing.delete(writing);
+      this.#writing.delete(writePromise);
     }
   }
 
@@ -88,8 +88,8 @@ export class SpoolFile {
       await writeAll(this.descriptor, bytes, position);
       return;
     }
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      await this.#writePiece(() => bytes.subarray(at, at + PIECE_BYTES), position + at);
+    for (let offset = 0; offset < bytes.length; offset += PIECE_BYTES)
+      await this.#writePiece(() => bytes.subarray(offset, offset + PIECE_BYTES), position + offset);
   }
 
   /** Closes the file, dropping writes that have not started. It is safe to call more than once. */
@@ -109,9 +109,9 @@ export class SpoolFile {
   #writePiece(piece: () => Uint8Array | Promise<Uint8Array>, position: number): Promise<void> {
     this.#turn = this.#turn.then(async () => {
       if (this.#isClosed) return;
-      const began = performance.now();
+      const startedAt = performance.now();
       await writeAll(this.#toDisk!, await piece(), position);
-      await pause(performance.now() - began);
+      await pause(performance.now() - startedAt);
     });
     return this.#turn;
   }
@@ -123,14 +123,14 @@ export class SpoolFile {
     // Wait for pending writes, or their old content would be read back and written over them.
     await Promise.allSettled(this.#writing);
     const piece = Buffer.allocUnsafe(PIECE_BYTES);
-    for (let at = 0; at < this.#kept && !this.#isClosed; at += PIECE_BYTES) {
-      const length = Math.min(PIECE_BYTES, this.#kept - at);
+    for (let offset = 0; offset < this.#kept && !this.#isClosed; offset += PIECE_BYTES) {
+      const length = Math.min(PIECE_BYTES, this.#kept - offset);
       const rereadPiece = async (): Promise<Uint8Array> => {
-        const { bytesRead } = await readFile(this.descriptor, piece, 0, length, at);
+        const { bytesRead } = await readFile(this.descriptor, piece, 0, length, offset);
         return piece.subarray(0, bytesRead);
       };
       // Ignore disk errors here. Every later read of the file is verified, and reports them.
-      await this.#writePiece(rereadPiece, at).catch(() => undefined);
+      await this.#writePiece(rereadPiece, offset).catch(() => undefined);
     }
   }
 }
@@ -144,22 +144,28 @@ function reopenForSyncWrites(descriptor: number): number | undefined {
 }
 
 async function writeAll(descriptor: number, bytes: Uint8Array, position: number): Promise<void> {
-  for (let done = 0; done < bytes.length;) {
-    const { bytesWritten } = await writeFile(descriptor, bytes, done, bytes.length - done, position + done);
-    done += bytesWritten;
+  for (let writtenBytes = 0; writtenBytes < bytes.length;) {
+    const { bytesWritten } = await writeFile(
+      descriptor,
+      bytes,
+      writtenBytes,
+      bytes.length - writtenBytes,
+      position + writtenBytes,
+    );
+    writtenBytes += bytesWritten;
   }
 }
 
-function pageCacheForFolder(folder: string): PageCache {
+function choosePageCache(folder: string): PageCache {
   const isMemory = statfsSync(folder).type === TMPFS;
-  return isMemory ? { canHold: () => true, keepsMs: 2 ** 31 - 1 } : systemPageCache();
+  return isMemory ? { canHold: () => true, keepsMs: 2 ** 31 - 1 } : createSystemPageCache();
 }
 
 /**
  * By default, Linux starts writing back when a tenth of the memory (or of a container's limit) is dirty, or
  * after 30 s.
  */
-function systemPageCache(): PageCache {
+function createSystemPageCache(): PageCache {
   const limit = process.constrainedMemory();
   const ratio = readProcNumber('/proc/sys/vm/dirty_background_ratio') ?? 10;
   const maxFileBytes = limit > 0 ? (limit * ratio * DIRTY_PAGE_SHARE) / 100 : Infinity;
@@ -170,8 +176,9 @@ function systemPageCache(): PageCache {
 }
 
 function hasFewDirtyPages(): boolean {
-  const all = readProcFile('/proc/vmstat');
-  const readPageCount = (name: string): number => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(all)?.[1]);
+  const vmstat = readProcFile('/proc/vmstat');
+  const readPageCount = (name: string): number =>
+    Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(vmstat)?.[1]);
   const maxDirtyPages = readPageCount('nr_dirty_background_threshold');
   // The threshold is unknown on other systems, and on kernels that do not report it.
   return Number.isNaN(maxDirtyPages) || readPageCount('nr_dirty') < maxDirtyPages * DIRTY_PAGE_SHARE;

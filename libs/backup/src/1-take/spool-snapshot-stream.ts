@@ -58,27 +58,27 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
  */
 export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<TakenStream> {
   const { client, warn, note } = options;
-  const [atLeast, ranked] = await Promise.all([
+  const [minimumRevision, rankedMembers] = await Promise.all([
     readQuorumRevision(client, warn),
     rankSnapshotSources(client),
   ]);
-  warnAboutSkippedMembers(options, ranked);
-  const candidates = ranked.filter(({ excluded }) => excluded === undefined);
+  warnAboutSkippedMembers(options, rankedMembers);
+  const candidates = rankedMembers.filter(({ excluded }) => excluded === undefined);
   const failures: unknown[] = [];
   for (const source of candidates) {
     try {
-      await requireCaughtUp(client, source, atLeast, options);
-      note?.(`reading member ${memberLabel(source.member)} at ${source.status!.endpoint}`);
+      await requireCaughtUp(client, source, minimumRevision, options);
+      note?.(`reading member ${getMemberLabel(source.member)} at ${source.status!.endpoint}`);
       const time = options.now();
       // Runs in parallel with the stream, and finishes long before it.
       const v2 = findV2DataWarning(client, source);
-      const { intake, threads } = await spoolFromMember(options, source, ranked, atLeast);
+      const { intake, threads } = await spoolFromMember(options, source, rankedMembers, minimumRevision);
       warnAboutSourceMember(options, source, await v2);
-      return { intake, threads, source, ranked, atLeast, time };
+      return { intake, threads, source, ranked: rankedMembers, atLeast: minimumRevision, time };
     } catch (error) {
       if (!isMemberFailure(error)) throw error;
       failures.push(error);
-      warn?.(`member ${memberLabel(source.member)} could not be read: ${(error as Error).message}`);
+      warn?.(`member ${getMemberLabel(source.member)} could not be read: ${(error as Error).message}`);
     }
   }
   if (failures.length === 1 && candidates.length === 1) throw failures[0];
@@ -91,7 +91,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
 
 export function warnAboutSkippedMembers({ warn }: Observer, ranked: readonly RankedMember[]): void {
   for (const { member, excluded } of ranked)
-    if (excluded !== undefined) warn?.(`member ${memberLabel(member)} is skipped: ${excluded}`);
+    if (excluded !== undefined) warn?.(`member ${getMemberLabel(member)} is skipped: ${excluded}`);
 }
 
 /** @param ofV2 the result of `findV2DataWarning` */
@@ -101,10 +101,10 @@ export function warnAboutSourceMember(
   ofV2: string | undefined,
 ): void {
   if (ofV2 !== undefined) warn?.(ofV2);
-  for (const warning of warnings) warn?.(`member ${memberLabel(member)}: ${warning}`);
+  for (const warning of warnings) warn?.(`member ${getMemberLabel(member)}: ${warning}`);
 }
 
-export function memberLabel({ name, id }: Member): string {
+export function getMemberLabel({ name, id }: Member): string {
   return name === '' ? id : name;
 }
 
@@ -113,8 +113,8 @@ async function readQuorumRevision(client: EtcdClient, warn: Observer['warn']): P
   try {
     return await client.linearizableRevision();
   } catch (error) {
-    const inTheWay: readonly string[] = ['etcd.no-leader', 'etcd.timeout', 'etcd.unreachable'];
-    if (!(error instanceof EtcdError) || !inTheWay.includes(error.code)) throw error;
+    const unavailabilityCodes: readonly string[] = ['etcd.no-leader', 'etcd.timeout', 'etcd.unreachable'];
+    if (!(error instanceof EtcdError) || !unavailabilityCodes.includes(error.code)) throw error;
     warn?.(`the cluster has no quorum: the snapshot may be older than the newest write (${error.message})`);
     return undefined;
   }
@@ -132,7 +132,7 @@ async function spoolFromMember(
   let intake: StreamIntake | undefined;
   const startedAt = Date.now();
   try {
-    const opened = StreamIntake.open({
+    const openedIntake = StreamIntake.open({
       threads,
       idKey: options.idKey,
       folder: options.folder,
@@ -143,28 +143,28 @@ async function spoolFromMember(
         options.onRevision(member, revision, ranked, startedAt);
       },
     });
-    intake = opened;
+    intake = openedIntake;
     let bytes = 0;
-    let expected = status?.dbSize;
-    const streaming = client.streamSnapshot(
+    let expectedBytes = status?.dbSize;
+    const streamPromise = client.streamSnapshot(
       member,
       (blob) => {
         bytes += blob.length;
-        progress({ stage: 'stream', bytes, expected });
-        return opened.write(blob);
+        progress({ stage: 'stream', bytes, expected: expectedBytes });
+        return openedIntake.write(blob);
       },
       {
         signal,
         stallTimeoutMs,
         onStart: (start) => {
-          expected = start.bytes;
+          expectedBytes = start.bytes;
         },
       },
     );
-    await timeStage(options, 'stream', streaming);
-    const taken = await timeStage(options, 'walk', unlessAborted(opened.finish(true), signal));
-    verifyChecksumAndRevision(taken, member, atLeast);
-    return { intake: taken, threads };
+    await timeStage(options, 'stream', streamPromise);
+    const intakeResult = await timeStage(options, 'walk', unlessAborted(openedIntake.finish(true), signal));
+    verifyChecksumAndRevision(intakeResult, member, atLeast);
+    return { intake: intakeResult, threads };
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
     await threads.close();
@@ -194,7 +194,7 @@ function verifyChecksumAndRevision(
   if (trailer === undefined) {
     throw new SnapshotOperationError(
       'backup.empty-stream',
-      `member ${memberLabel(member)} sent no database`,
+      `member ${getMemberLabel(member)} sent no database`,
       {
         retryable: true,
       },
@@ -203,7 +203,7 @@ function verifyChecksumAndRevision(
   if (trailer !== sha256) {
     throw new SnapshotOperationError(
       'backup.digest-mismatch',
-      `the stream of member ${memberLabel(member)} was corrupted in transit: its SHA-256 is ${sha256}, but the member sent ${trailer}`,
+      `the stream of member ${getMemberLabel(member)} was corrupted in transit: its SHA-256 is ${sha256}, but the member sent ${trailer}`,
       { retryable: true },
     );
   }
@@ -211,7 +211,7 @@ function verifyChecksumAndRevision(
   if (analysis.decoded && atLeast !== undefined && BigInt(Math.max(1, analysis.revision)) < atLeast) {
     throw new SnapshotOperationError(
       'backup.behind',
-      `member ${memberLabel(member)} is behind: it sent revision ${analysis.revision}, the cluster was already at ${atLeast.toString()}`,
+      `member ${getMemberLabel(member)} is behind: it sent revision ${analysis.revision}, the cluster was already at ${atLeast.toString()}`,
       { retryable: true },
     );
   }

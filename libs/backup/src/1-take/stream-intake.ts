@@ -79,10 +79,11 @@ export class StreamIntake {
     this.#spool = spool;
     const scan = { idKey, spool: spool.descriptor, spillFolder: folder };
     const isLarge = expected >= MIN_BYTES_FOR_HASH_THREAD && threads.most > 1 && usesHashThread;
-    const started = [this.#start(threads, { slabs: this.#slabs, digest: !isLarge, scan }, onRevision)];
-    if (isLarge) started.push(this.#start(threads, { slabs: this.#slabs, digest: true, scan: undefined }));
-    this.#threads = started.map(({ tell }) => tell);
-    this.#done = Promise.all(started.map(({ found }) => found));
+    const startedThreads = [this.#start(threads, { slabs: this.#slabs, digest: !isLarge, scan }, onRevision)];
+    if (isLarge)
+      startedThreads.push(this.#start(threads, { slabs: this.#slabs, digest: true, scan: undefined }));
+    this.#threads = startedThreads.map(({ tell }) => tell);
+    this.#done = Promise.all(startedThreads.map(({ found }) => found));
     // `finish` awaits this. An earlier failure is also recorded in `#failure`.
     this.#done.catch(() => undefined);
     this.#current = this.#free.pop()!;
@@ -111,10 +112,13 @@ export class StreamIntake {
 
   /** @throws SnapshotOperationError `backup.spool-full`, `backup.spool-failed` */
   static open(options: IntakeOptions): StreamIntake {
-    const { expected = 0 } = options;
-    const others = [...StreamIntake.#running].reduce((sum, other) => sum + other.#unwrittenBytes(), 0);
-    const folder = options.folder ?? chooseSpoolFolder(others + expected + HEADROOM);
-    requireSpace(folder, expected, options.maxBytes, others);
+    const { expected: expectedBytes = 0 } = options;
+    const otherIntakesBytes = [...StreamIntake.#running].reduce(
+      (sum, other) => sum + other.#countUnwrittenBytes(),
+      0,
+    );
+    const folder = options.folder ?? chooseSpoolFolder(otherIntakesBytes + expectedBytes + HEADROOM);
+    requireSpace(folder, expectedBytes, options.maxBytes, otherIntakesBytes);
     try {
       return new StreamIntake(options, folder, SpoolFile.open(folder));
     } catch (cause) {
@@ -123,7 +127,7 @@ export class StreamIntake {
   }
 
   /** The space that the spool file will still take, including bytes that are waiting in slabs. */
-  #unwrittenBytes(): number {
+  #countUnwrittenBytes(): number {
     return Math.max(0, this.#expected - fstatSync(this.#spool.descriptor).size);
   }
 
@@ -137,11 +141,11 @@ export class StreamIntake {
     }
     this.#appendToSlab(bytes.subarray(0, freeBytes));
     this.#dispatchSlab();
-    const rest = bytes.subarray(freeBytes);
-    const next = this.#free.pop();
-    if (next === undefined) return this.#waitForSlab().then(() => this.write(rest));
-    this.#current = next;
-    return rest.length > 0 ? this.write(rest) : undefined;
+    const remainingBytes = bytes.subarray(freeBytes);
+    const nextSlab = this.#free.pop();
+    if (nextSlab === undefined) return this.#waitForSlab().then(() => this.write(remainingBytes));
+    this.#current = nextSlab;
+    return remainingBytes.length > 0 ? this.write(remainingBytes) : undefined;
   }
 
   /**
@@ -257,25 +261,25 @@ const HEADROOM = 64 * 1024 * 1024;
 
 /** @param others the bytes that other streams of this process will still write */
 function requireSpace(folder: string, expected: number, maxBytes: number | undefined, others: number): void {
-  let free: number;
+  let freeBytes: number;
   try {
     const { bavail, bsize } = statfsSync(folder);
-    free = Math.max(0, bavail * bsize - others);
+    freeBytes = Math.max(0, bavail * bsize - others);
   } catch (cause) {
     throw spoolError(folder, cause);
   }
-  const needed = expected + Math.min(HEADROOM, expected);
-  if (maxBytes !== undefined && needed > maxBytes - measurePrivateFiles() - others) {
-    const reason = `the next database needs ${formatExactBytes(needed)}: it has about ${formatExactBytes(expected)} and may grow`;
-    throw spoolLimitError(folder, maxBytes, reason, needed <= maxBytes);
+  const neededBytes = expected + Math.min(HEADROOM, expected);
+  if (maxBytes !== undefined && neededBytes > maxBytes - measurePrivateFiles() - others) {
+    const reason = `the next database needs ${formatExactBytes(neededBytes)}: it has about ${formatExactBytes(expected)} and may grow`;
+    throw spoolLimitError(folder, maxBytes, reason, neededBytes <= maxBytes);
   }
-  if (free < needed) {
+  if (freeBytes < neededBytes) {
     throw new SnapshotOperationError(
       'backup.spool-full',
-      `the spool folder ${folder} has ${formatExactBytes(free)} bytes free and needs ${formatExactBytes(needed)}: the database has about ${formatExactBytes(expected)} and may grow`,
+      `the spool folder ${folder} has ${formatExactBytes(freeBytes)} bytes free and needs ${formatExactBytes(neededBytes)}: the database has about ${formatExactBytes(expected)} and may grow`,
       {
         advice: 'Free some disk space, or choose another folder with --spool-dir.',
-        context: { folder, free, needed, expected },
+        context: { folder, free: freeBytes, needed: neededBytes, expected },
       },
     );
   }

@@ -2,7 +2,7 @@ import { EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { hashKV, RowLog, RowRuns } from '@etcd-kloset/mvcc';
 import { buildEtcdFile, scanInSlices, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { type MemberAnswer } from './member-hashes.ts';
-import { compareHashes, unverifiedVerdict, type ProofBasis } from './compare-hashes.ts';
+import { compareHashes, buildUnverifiedVerdict, type ProofBasis } from './compare-hashes.ts';
 
 const scratch = new ScratchFolder();
 afterAll(() => scratch.remove());
@@ -213,7 +213,7 @@ describe('a snapshot is unverified', () => {
   });
 
   it('with any reason that the caller gives', () => {
-    expect(unverifiedVerdict('it was imported', [])).toEqual({
+    expect(buildUnverifiedVerdict('it was imported', [])).toEqual({
       proof: 'unproven',
       reason: 'it was imported',
       hashKV: [],

@@ -46,28 +46,29 @@ export async function compareHashes(
   basis: ProofBasis,
   signal?: AbortSignal,
 ): Promise<Verdict> {
-  if (basis.scope === 'none') return unverifiedVerdict('no member was asked (--proof none)', []);
+  if (basis.scope === 'none') return buildUnverifiedVerdict('no member was asked (--proof none)', []);
   const unansweredVoters: UnansweredVoter[] = [];
-  const comparable: { answer: MemberAnswer; compactRevision: number; hash: number }[] = [];
-  for (const each of answers) {
-    const { member } = each;
-    if (each.answer instanceof EtcdError) unansweredVoters.push({ member, why: each.answer.message });
+  const comparableAnswers: { answer: MemberAnswer; compactRevision: number; hash: number }[] = [];
+  for (const memberAnswer of answers) {
+    const { member } = memberAnswer;
+    if (memberAnswer.answer instanceof EtcdError)
+      unansweredVoters.push({ member, why: memberAnswer.answer.message });
     else {
-      const compactRevision = Math.max(0, Number(each.answer.compactRevision));
+      const compactRevision = Math.max(0, Number(memberAnswer.answer.compactRevision));
       if (compactRevision < basis.compactRevision)
         unansweredVoters.push({ member, why: 'it is behind with compaction' });
       else if (compactRevision > basis.revision)
         unansweredVoters.push({ member, why: 'it has compacted past the snapshot' });
-      else comparable.push({ answer: each, compactRevision, hash: each.answer.hash });
+      else comparableAnswers.push({ answer: memberAnswer, compactRevision, hash: memberAnswer.answer.hash });
     }
   }
 
-  const compactRevisions = [...new Set(comparable.map(({ compactRevision }) => compactRevision))];
+  const compactRevisions = [...new Set(comparableAnswers.map(({ compactRevision }) => compactRevision))];
   const computedHashes = await runWithYields(
     hashKVInSteps(basis.rows, basis.revision, compactRevisions, basis.newest),
     signal,
   );
-  const hashes = comparable.map(({ answer, compactRevision, hash }): HashAnswer => ({
+  const hashes = comparableAnswers.map(({ answer, compactRevision, hash }): HashAnswer => ({
     member: answer.member.name,
     memberId: answer.member.id,
     revision: basis.revision,
@@ -80,29 +81,29 @@ export async function compareHashes(
   const source = hashes.find((each) => each.source);
   if (source?.equal === false) {
     return {
-      ...unverifiedVerdict(
+      ...buildUnverifiedVerdict(
         'the decoded rows do not match the hash of the member that they came from',
         hashes,
       ),
       decodingIsWrong: true,
     };
   }
-  const differing = hashes.filter(({ equal }) => !equal);
-  const agreeing = hashes.filter(({ equal }) => equal);
-  if (differing.length > 0 && agreeing.length === 0) {
+  const differingHashes = hashes.filter(({ equal }) => !equal);
+  const matchingHashes = hashes.filter(({ equal }) => equal);
+  if (differingHashes.length > 0 && matchingHashes.length === 0) {
     // No member confirms our rows and the source did not answer, so the fault may be ours.
     return {
-      ...unverifiedVerdict(
-        `the decoded rows do not match the hash of any voter (compared with ${formatMemberNames(differing)})`,
+      ...buildUnverifiedVerdict(
+        `the decoded rows do not match the hash of any voter (compared with ${formatMemberNames(differingHashes)})`,
         hashes,
       ),
       decodingIsWrong: true,
     };
   }
-  if (differing.length > 0) {
+  if (differingHashes.length > 0) {
     return {
       proof: 'mismatch',
-      reason: `the members of the cluster do not hold the same data: the data in ${formatMemberNames(differing)} differs from the snapshot and ${formatMemberNames(agreeing)}`,
+      reason: `the members of the cluster do not hold the same data: the data in ${formatMemberNames(differingHashes)} differs from the snapshot and ${formatMemberNames(matchingHashes)}`,
       hashKV: hashes,
       silent: unansweredVoters,
       decodingIsWrong: false,
@@ -111,9 +112,12 @@ export async function compareHashes(
   const failures = unansweredVoters.map(({ member: { name, id }, why: each }) => `${name || id}: ${each}`);
   const failureDetails = failures.length === 0 ? '' : ` (${failures.join('; ')})`;
   if (source === undefined)
-    return unverifiedVerdict(`the member that was read gave no hash to compare${failureDetails}`, hashes);
+    return buildUnverifiedVerdict(
+      `the member that was read gave no hash to compare${failureDetails}`,
+      hashes,
+    );
   if (answers.some(({ member }) => member.isProxy === true))
-    return unverifiedVerdict(
+    return buildUnverifiedVerdict(
       "it was read through etcd's grpc-proxy, which hides the members that could confirm it",
       hashes,
     );
@@ -121,7 +125,7 @@ export async function compareHashes(
   if (hashes.length < quorum) {
     const scope =
       basis.scope === 'source' ? ': only the member that was read was asked (--proof source)' : '';
-    return unverifiedVerdict(
+    return buildUnverifiedVerdict(
       `${hashes.length} of ${basis.voters} voters confirmed it, ${quorum} are needed${scope}${failureDetails}`,
       hashes,
     );
@@ -135,7 +139,7 @@ export async function compareHashes(
   };
 }
 
-export function unverifiedVerdict(reason: string, hashes: readonly HashAnswer[]): Verdict {
+export function buildUnverifiedVerdict(reason: string, hashes: readonly HashAnswer[]): Verdict {
   return { proof: 'unproven', reason, hashKV: hashes, decodingIsWrong: false };
 }
 

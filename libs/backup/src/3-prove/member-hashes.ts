@@ -93,9 +93,9 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
     // later) or an error (3.4). Asked for its current revision it computes a new hash, which is usable if
     // that is still our revision. Try this only once, because it scans the whole database.
     askedForPresent.add(member);
-    const present = await requestHashWithRetry(client, member, CURRENT_REVISION);
-    const isOurs = !(present instanceof EtcdError) && present.revision === revision;
-    return isOurs && isFinalAnswer(present, level) ? present : undefined;
+    const currentHash = await requestHashWithRetry(client, member, CURRENT_REVISION);
+    const isAtSameRevision = !(currentHash instanceof EtcdError) && currentHash.revision === revision;
+    return isAtSameRevision && isFinalAnswer(currentHash, level) ? currentHash : undefined;
   };
   const needsNoRetry = (member: Member): boolean => {
     const answer = answers.get(member);
@@ -126,8 +126,12 @@ export class PendingHashes {
   readonly #answers: Promise<MemberAnswer[]>;
 
   constructor(options: Omit<AskOptions, 'compacted' | 'signal'>) {
-    const compacted = (): Promise<number> => this.#compacted.promise;
-    this.#answers = requestMemberHashes({ ...options, compacted, signal: this.#end.signal });
+    const waitForCompactRevision = (): Promise<number> => this.#compacted.promise;
+    this.#answers = requestMemberHashes({
+      ...options,
+      compacted: waitForCompactRevision,
+      signal: this.#end.signal,
+    });
     this.#answers.catch(() => undefined);
   }
 
@@ -148,11 +152,11 @@ export class PendingHashes {
  */
 function selectVoters({ scope, ranked, source }: AskOptions): Member[] {
   if (scope === 'none') return [];
-  const askingOrder = ({ member, status }: RankedMember): number =>
+  const getRequestPriority = ({ member, status }: RankedMember): number =>
     status?.leader === member.id ? 2 : member.id === source.id ? 0 : 1;
   return ranked
     .filter(({ member }) => !member.isLearner && (scope === 'all' || member.id === source.id))
-    .toSorted((one, other) => askingOrder(one) - askingOrder(other))
+    .toSorted((one, other) => getRequestPriority(one) - getRequestPriority(other))
     .map(({ member }) => member);
 }
 
@@ -215,15 +219,15 @@ async function runStaggered<Item, Result>(
   end: number,
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
-  const all: Promise<Result>[] = [];
-  for (const [at, item] of items.entries()) {
+  const promises: Promise<Result>[] = [];
+  for (const [index, item] of items.entries()) {
     const task = work(item);
     // A failure is thrown by `Promise.all` below.
     task.catch(() => undefined);
-    all.push(task);
-    const share = (end - Date.now()) / (items.length - at);
-    if (at < items.length - 1)
+    promises.push(task);
+    const share = (end - Date.now()) / (items.length - index);
+    if (index < items.length - 1)
       await withTimeoutOr(task, Math.max(0, Math.min(MAX_WAIT_PER_MEMBER_MS, share)), () => undefined);
   }
-  return Promise.all(all);
+  return Promise.all(promises);
 }

@@ -1,6 +1,11 @@
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { acknowledge, newClusterConfirmation, ownerRing, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  acknowledge,
+  buildNewClusterConfirmation,
+  createOwnerRing,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
   bindStorageMethods,
@@ -91,7 +96,7 @@ async function loseDataAndTables(): Promise<SnapshotSummary> {
   return prod;
 }
 
-const latest = () => openSnapshot(test.cluster.store, ownerRing(test.bundle), 'latest', 'prod');
+const latest = () => openSnapshot(test.cluster.store, createOwnerRing(test.bundle), 'latest', 'prod');
 
 describe('a name that is used for another cluster', () => {
   it('becomes ambiguous: the snapshot is stored, but `latest` is refused', async () => {
@@ -129,7 +134,7 @@ describe('a name that is used for another cluster', () => {
   it('refers to the new cluster after a confirmation in the store, which does not cover the next change', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));
-    await acknowledge(test.cluster, [newClusterConfirmation(prod.id)]);
+    await acknowledge(test.cluster, [buildNewClusterConfirmation(prod.id)]);
     const confirmed = await backUp('b', rows('rebuilt', 10, 160));
     expect(confirmed.insteadOf).toBeUndefined();
     expect((await backUp('c', rows('again', 10, 100))).insteadOf).toBe(confirmed.id);

@@ -10,13 +10,13 @@ import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   ignoreObjectError,
-  newClusterConfirmation,
-  observedAtMs,
+  buildNewClusterConfirmation,
+  getObservationTimeMs,
   readAcknowledgements,
   readSegmentsAfter,
   readSummary,
   type SnapshotSummary,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
@@ -56,21 +56,30 @@ export async function chooseParentFromSameCluster(
   clusterId: string | undefined,
   warn: (sentence: string) => void,
 ): Promise<OwnParent> {
-  const newest = read.snapshot?.summary;
-  if (newest === undefined || clusterId === undefined) return read;
+  const newestSnapshot = read.snapshot?.summary;
+  if (newestSnapshot === undefined || clusterId === undefined) return read;
   // An imported file does not say which etcd wrote it, so the last backup decides.
-  const latest =
-    newest.etcd.clusterId === undefined ? await findLastBackup(cluster, read.listing.snapshots) : newest;
-  if (latest === undefined || latest.etcd.clusterId === clusterId) return read;
-  if (latest.insteadOf !== undefined) {
-    const unambiguousParent = await readFirstReadableParent(cluster, [{ id: latest.insteadOf }], read, warn);
-    return unambiguousParent.snapshot === undefined ? read : { ...unambiguousParent, ambiguous: latest };
+  const latestBackup =
+    newestSnapshot.etcd.clusterId === undefined
+      ? await findLastBackup(cluster, read.listing.snapshots)
+      : newestSnapshot;
+  if (latestBackup === undefined || latestBackup.etcd.clusterId === clusterId) return read;
+  if (latestBackup.insteadOf !== undefined) {
+    const unambiguousParent = await readFirstReadableParent(
+      cluster,
+      [{ id: latestBackup.insteadOf }],
+      read,
+      warn,
+    );
+    return unambiguousParent.snapshot === undefined
+      ? read
+      : { ...unambiguousParent, ambiguous: latestBackup };
   }
-  const before = read.listing.snapshots.filter((id) => id < latest.id);
-  const ownBackup = await findLastBackup(cluster, before, clusterId);
+  const earlierIds = read.listing.snapshots.filter((id) => id < latestBackup.id);
+  const ownBackup = await findLastBackup(cluster, earlierIds, clusterId);
   if (ownBackup === undefined) return read;
   const parent = await readFirstReadableParent(cluster, [{ id: ownBackup.id }], read, warn);
-  return parent.snapshot === undefined ? read : { ...parent, rival: latest };
+  return parent.snapshot === undefined ? read : { ...parent, rival: latestBackup };
 }
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
@@ -97,38 +106,39 @@ export async function findLastUnambiguousSnapshotId(
   const { insteadOf } = previous;
   /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data is compared instead. */
   const descendsFrom = async (id: string, summary?: SnapshotSummary): Promise<boolean | undefined> => {
-    for (const each of listing.snapshots
+    for (const candidateId of listing.snapshots
       .filter((other) => other <= id)
       .slice(-MAX_SNAPSHOTS_SEARCHED)
       .reverse()) {
-      const earlier = each === summary?.id ? summary : await ignoreObjectError(readSummary(cluster, each));
+      const earlierSummary =
+        candidateId === summary?.id ? summary : await ignoreObjectError(readSummary(cluster, candidateId));
       if (
-        earlier === undefined ||
-        (each !== id && (earlier.insteadOf !== undefined || earlier.source === 'file'))
+        earlierSummary === undefined ||
+        (candidateId !== id && (earlierSummary.insteadOf !== undefined || earlierSummary.source === 'file'))
       )
         continue;
-      const overlap = await newcomer.compareRows(earlier);
-      if (overlap !== undefined) return mayDescendFrom(newcomer, earlier, overlap);
+      const overlap = await newcomer.compareRows(earlierSummary);
+      if (overlap !== undefined) return mayDescendFrom(newcomer, earlierSummary, overlap);
     }
     return undefined;
   };
   // A file does not show that the running cluster has its data again.
   const isLaterFile = newcomer.etcd.clusterId === undefined && +newcomer.time > Date.parse(previous.time);
   if (isLaterFile && (await findDataLoss(cluster, previous)) !== undefined) return insteadOf;
-  const descends =
+  const isDescendant =
     (await descendsFrom(previous.id, previous)) ??
     (rival && newcomer.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
     (ambiguous === undefined || (await descendsFrom(ambiguous.id, ambiguous)) === false);
   if (rival !== undefined) {
     // One switch back may be an undone restore, unless the two clusters keep alternating or have no data in common.
-    const isSwitchBack = descends && insteadOf === undefined;
+    const isSwitchBack = isDescendant && insteadOf === undefined;
     if (isSwitchBack && (await hasSwitchedBack(cluster, rival, previous))) return rival.id;
     return ((await descendsFrom(rival.id, rival)) ?? isSwitchBack) ? undefined : rival.id;
   }
-  if (insteadOf === undefined) return descends ? undefined : previous.id;
+  if (insteadOf === undefined) return isDescendant ? undefined : previous.id;
   const unambiguousSnapshot = await ignoreObjectError(readSummary(cluster, insteadOf));
   if (
-    descends &&
+    isDescendant &&
     (await hasClaimExpired(cluster, insteadOf, unambiguousSnapshot, newcomer, listing.snapshots))
   )
     return undefined;
@@ -154,11 +164,11 @@ export async function findOvertakenBackup(
 ): Promise<SnapshotSummary | undefined> {
   if (previous.parent !== undefined || previous.source !== 'cluster' || previous.copiedFrom !== undefined)
     return undefined;
-  const earlier = await findLastBackup(
+  const earlierBackup = await findLastBackup(
     cluster,
     snapshotIds.filter((id) => id < previous.id),
   );
-  return earlier?.parent === undefined ? earlier : undefined;
+  return earlierBackup?.parent === undefined ? earlierBackup : undefined;
 }
 
 /** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `overtakenBackup`, so a lower Raft index shows a rollback in between. */
@@ -198,17 +208,17 @@ async function hasClaimExpired(
   snapshotIds: readonly string[],
 ): Promise<boolean> {
   const expiredBeforeMs = newcomer.time.getTime() - CLAIM_EXPIRY_MS;
-  const warned = await findFirstSummary(
+  const warnedSnapshot = await findFirstSummary(
     cluster,
-    snapshotIds.filter((each) => each > id && timeOfId(each).getTime() <= expiredBeforeMs).reverse(),
+    snapshotIds.filter((each) => each > id && parseIdTime(each).getTime() <= expiredBeforeMs).reverse(),
     (each) =>
       each.insteadOf === id &&
       (each.etcd.clusterId === newcomer.etcd.clusterId || isSameEtcd(each, newcomer)),
     undefined,
   );
-  if (warned === undefined) return false;
+  if (warnedSnapshot === undefined) return false;
   const segments = summary === undefined ? [] : await readSegmentsAfter(cluster, summary);
-  return segments.every((each) => observedAtMs(each) < expiredBeforeMs);
+  return segments.every((each) => getObservationTimeMs(each) < expiredBeforeMs);
 }
 
 /**
@@ -227,12 +237,12 @@ export function findContestingSnapshotId(
     parent !== undefined &&
     ![{ etcd }, parent.summary].some((each) => isSameEtcd(ambiguous, each));
   const id = isContested ? ambiguous.id : previous?.contestedBy;
-  return id !== undefined && +time - +timeOfId(id) < CLAIM_EXPIRY_MS ? id : undefined;
+  return id !== undefined && +time - +parseIdTime(id) < CLAIM_EXPIRY_MS ? id : undefined;
 }
 
 /** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */
 export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
-  return (await readAcknowledgements(cluster)).includes(newClusterConfirmation(snapshot));
+  return (await readAcknowledgements(cluster)).includes(buildNewClusterConfirmation(snapshot));
 }
 
 function isRestoredFrom(
@@ -240,8 +250,10 @@ function isRestoredFrom(
   earlier: SnapshotSummary,
   { sharedRows, storedRows }: RowOverlap,
 ): boolean {
-  const byChance = isOtherEtcd(newcomer, earlier) ? Math.min(newcomer.rows, storedRows) * CHANCE_OVERLAP : 0;
-  return sharedRows > Math.max(byChance, storedRows * MIN_SURVIVING_SHARE);
+  const chanceOverlap = isOtherEtcd(newcomer, earlier)
+    ? Math.min(newcomer.rows, storedRows) * CHANCE_OVERLAP
+    : 0;
+  return sharedRows > Math.max(chanceOverlap, storedRows * MIN_SURVIVING_SHARE);
 }
 
 /** An imported file does not say which etcd wrote it. */
@@ -271,16 +283,16 @@ export async function warnAboutAmbiguousName(
   unambiguousId: string,
   snapshotIds: readonly string[],
 ): Promise<void> {
-  const earlier = await findLastUnambiguousBackup(cluster, snapshotIds, unambiguousId);
-  if (earlier !== undefined && isSameEtcd(earlier, { etcd })) {
-    const command = suggestCommand('recover', [earlier.id], { cluster: name, time: 'now' });
+  const earlierBackup = await findLastUnambiguousBackup(cluster, snapshotIds, unambiguousId);
+  if (earlierBackup !== undefined && isSameEtcd(earlierBackup, { etcd })) {
+    const command = suggestCommand('recover', [earlierBackup.id], { cluster: name, time: 'now' });
     warn?.(
-      `etcd lost its data: ${name} no longer has the keys of snapshot ${earlier.id}. To recover the last write before the loss, run ` +
+      `etcd lost its data: ${name} no longer has the keys of snapshot ${earlierBackup.id}. To recover the last write before the loss, run ` +
         `\`${command}\` with your other options. If ${name} was rebuilt on purpose, run one backup with --new-cluster`,
     );
     return;
   }
-  const orLoss = earlier === undefined ? ', or etcd may have lost its data' : '';
+  const orLoss = earlierBackup === undefined ? ', or etcd may have lost its data' : '';
   warn?.(
     `the name ${name} may refer to two clusters${orLoss}: this snapshot does not continue snapshot ${unambiguousId}. Both are kept, and \`restore latest\` asks which one you mean. ` +
       `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run one backup with --new-cluster`,

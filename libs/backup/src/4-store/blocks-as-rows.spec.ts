@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { BLOCK_SIZE, createRowHasher } from '@etcd-kloset/kloset';
 import { CRC, crc32c, FLAGS, HASH, LENGTH, LOCATION, MAIN, ROW_F64, ROW_U32, SUB } from '@etcd-kloset/mvcc';
 import { ID_KEY, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
-import { blocksAsRows } from './blocks-as-rows.ts';
+import { convertBlocksToRows } from './blocks-as-rows.ts';
 
 let scratch: ScratchFolder;
 beforeAll(() => (scratch = new ScratchFolder()));
@@ -16,7 +16,7 @@ describe('an opaque file', () => {
       // The trailer follows the file in the spool, and must be excluded.
       const spool = scratch.openUnlinkedFile(Buffer.concat([file, Buffer.alloc(32, 0xff)]));
       const spooled = { spool, size, sha256: hash('sha256', file) };
-      const { rows, close } = await blocksAsRows(spooled, ID_KEY, scratch.folder);
+      const { rows, close } = await convertBlocksToRows(spooled, ID_KEY, scratch.folder);
       expect(rows.count).toBe(Math.ceil(size / BLOCK_SIZE));
       const rowHash = createRowHasher(ID_KEY);
       let number = 0;
@@ -48,7 +48,7 @@ describe('an opaque file', () => {
     const sha256 = hash('sha256', file);
     file.fill(0, BLOCK_SIZE, BLOCK_SIZE + 4096);
     const spooled = { spool: scratch.openUnlinkedFile(file), size: file.length, sha256 };
-    await expect(blocksAsRows(spooled, ID_KEY, scratch.folder)).rejects.toMatchObject({
+    await expect(convertBlocksToRows(spooled, ID_KEY, scratch.folder)).rejects.toMatchObject({
       code: 'backup.spool-failed',
     });
   });

@@ -28,7 +28,7 @@ type SpooledFile = Pick<Intake, 'spool' | 'size' | 'sha256'>;
  *
  * @throws SnapshotOperationError `backup.spool-failed` if the spool file differs from the stream
  */
-export async function blocksAsRows(
+export async function convertBlocksToRows(
   file: SpooledFile,
   idKey: Uint8Array,
   folder: string,
@@ -67,14 +67,14 @@ async function addBlocks(
     readFully(spool, block.subarray(0, length), number * BLOCK_SIZE);
     fileHash.update(block.subarray(0, length));
     const { batch, index } = log.append();
-    const u = index * ROW_U32;
+    const u32Offset = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = number;
     batch.f64[index * ROW_F64 + LOCATION] = number * BLOCK_SIZE;
-    batch.u32[u + SUB] = 0;
-    batch.u32[u + LENGTH] = length;
-    batch.u32[u + CRC] = crc32c(block.subarray(0, length));
-    batch.u32[u + FLAGS] = 0;
-    hash(block, 0, length, batch.bytes, (u + HASH) * 4);
+    batch.u32[u32Offset + SUB] = 0;
+    batch.u32[u32Offset + LENGTH] = length;
+    batch.u32[u32Offset + CRC] = crc32c(block.subarray(0, length));
+    batch.u32[u32Offset + FLAGS] = 0;
+    hash(block, 0, length, batch.bytes, (u32Offset + HASH) * 4);
   }
   if (fileHash.digest('hex') !== sha256) throw corruptSpoolError();
 }

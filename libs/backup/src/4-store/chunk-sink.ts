@@ -59,10 +59,10 @@ const MAX_UPLOAD_BYTES = 16 * 1024 * 1024;
 
 /** A sink that creates chunks in this process's threads and uploads them to the store. */
 export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads): LocalSink {
-  const stored: (StoredChunk | undefined)[] = [];
+  const storedChunks: (StoredChunk | undefined)[] = [];
   const underWay = new Set<Promise<void>>();
   let chunksBeingMade = 0;
-  let sending = 0;
+  let inFlightCount = 0;
   let sendingBytes = 0;
   let failure: { readonly error: unknown } | undefined;
   /** Resolves when one of the counters above has decreased. */
@@ -70,7 +70,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
 
   const isFull = (): boolean =>
     chunksBeingMade >= MAX_CONCURRENT_BUILDS ||
-    sending >= MAX_CONCURRENT_UPLOADS ||
+    inFlightCount >= MAX_CONCURRENT_UPLOADS ||
     sendingBytes >= MAX_UPLOAD_BYTES;
   const wakeWaitingWriters = (): void => {
     capacityFreed.resolve(undefined);
@@ -89,7 +89,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
     // A waiting `put` resumes only after the counters below have been updated.
     const { digest, bytes } = madeChunk;
     const { length: size } = bytes;
-    sending += 1;
+    inFlightCount += 1;
     sendingBytes += size;
     try {
       const outcome = await putObject(store, chunkName(id, digest), bytes);
@@ -97,7 +97,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
       // early, while the request is still reading from the buffer.
       if (outcome === 'created') releaseBuffer(bytes);
     } finally {
-      sending -= 1;
+      inFlightCount -= 1;
       sendingBytes -= size;
       wakeWaitingWriters();
     }
@@ -106,26 +106,26 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
   return {
     async put(job) {
       if (failure !== undefined) throw failure.error;
-      const sequence = stored.push(undefined) - 1;
-      const storing = buildChunk(job);
-      const settled = storing.then(
+      const sequence = storedChunks.push(undefined) - 1;
+      const storePromise = buildChunk(job);
+      const settledPromise = storePromise.then(
         (chunk) => {
-          stored[sequence] = chunk;
+          storedChunks[sequence] = chunk;
         },
         (error: unknown) => {
           failure ??= { error };
         },
       );
-      underWay.add(settled);
-      void settled.then(() => underWay.delete(settled));
+      underWay.add(settledPromise);
+      void settledPromise.then(() => underWay.delete(settledPromise));
       while (isFull()) await capacityFreed.promise;
-      return { sequence, stored: storing };
+      return { sequence, stored: storePromise };
     },
     async drain() {
       await Promise.all(underWay);
       if (failure !== undefined) throw failure.error;
     },
-    storedOf: (sequence) => stored[sequence],
+    storedOf: (sequence) => storedChunks[sequence],
   };
 }
 
@@ -138,7 +138,7 @@ export const CHUNK_LEVEL = 3;
  * @param epoch Default: the current key epoch
  * @throws KlosetStoreError `key.needs-writer`, `key.epoch`
  */
-export function encryptionTarget(
+export function buildEncryptionTarget(
   { ring, id }: Pick<Cluster, 'ring' | 'id'>,
   epoch: number = ring.epoch,
 ): EncryptionTarget {

@@ -5,7 +5,7 @@ import {
   chunkName,
   clusterByName,
   newTimestampedId,
-  ownerRing,
+  createOwnerRing,
   putMarker,
   putDamageNote,
   encryptRecord,
@@ -196,7 +196,7 @@ describe('the parent of a backup', () => {
 
   it('supplies nothing, with a warning, if it is from an older key epoch', async () => {
     const id = await record(1);
-    const rotated = ownerRing(addEpoch(test.bundle));
+    const rotated = createOwnerRing(addEpoch(test.bundle));
     const { parent, warnings } = await find('rows', clusterByName(test.cluster.store, rotated, 'prod'));
     expect(parent).toMatchObject({ chunks: [], intactChunks: new Map() });
     expect(parent.summary?.id).toBe(id);

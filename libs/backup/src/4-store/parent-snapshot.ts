@@ -19,9 +19,9 @@ import {
   type SnapshotContent,
   type SnapshotMap,
   type SnapshotSummary,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
-import { minimumStorageDays } from '@etcd-kloset/storage';
+import { getMinimumStorageDays } from '@etcd-kloset/storage';
 
 /** The previous snapshot against which a backup deduplicates, and the parts of it that can be reused. */
 export interface Parent {
@@ -73,11 +73,11 @@ export async function readParent(
     now: new Date(),
     warn,
   });
-  const damaged = await readDamagedDigests(cluster, listing.notes, (note, error) => {
+  const damagedDigests = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
   const candidates = await sortByClosenessInTime(cluster, listing, madeAt);
-  return readFirstReadableParent(cluster, candidates, { listing, damaged }, warn);
+  return readFirstReadableParent(cluster, candidates, { listing, damaged: damagedDigests }, warn);
 }
 
 /**
@@ -157,15 +157,18 @@ async function sortByClosenessInTime(
   { snapshots, arrivals }: ClusterListing,
   time: Date | undefined,
 ): Promise<readonly Pick<LatestOfCluster, 'id' | 'content'>[]> {
-  const intact = snapshots.filter((id) => !isBackdatedId(id));
+  const eligibleIds = snapshots.filter((id) => !isBackdatedId(id));
   if (time === undefined) {
-    const latest = await findLatestSnapshot(cluster, intact, arrivals);
-    const others = intact.filter((id) => id !== latest?.id).reverse();
-    return latest === undefined ? [] : [latest, ...others.map((id) => ({ id }))];
+    const latestSnapshot = await findLatestSnapshot(cluster, eligibleIds, arrivals);
+    const otherIds = eligibleIds.filter((id) => id !== latestSnapshot?.id).reverse();
+    return latestSnapshot === undefined ? [] : [latestSnapshot, ...otherIds.map((id) => ({ id }))];
   }
-  const isBefore = (id: string): boolean => timeOfId(id) <= time;
-  const nearest = [...intact.filter(isBefore).reverse(), ...intact.filter((id) => !isBefore(id))];
-  return nearest.map((id) => ({ id }));
+  const isBefore = (id: string): boolean => parseIdTime(id) <= time;
+  const idsByCloseness = [
+    ...eligibleIds.filter(isBefore).reverse(),
+    ...eligibleIds.filter((id) => !isBefore(id)),
+  ];
+  return idsByCloseness.map((id) => ({ id }));
 }
 
 /**
@@ -179,13 +182,15 @@ export function selectReusableParentChunks(
   warn: (warning: string) => void,
 ): Parent {
   const { summary, map } = snapshot ?? {};
-  const ofEncoding = isOfOurEpoch && summary?.encoding === encoding ? map!.rowChunks : [];
-  const chunks = ofEncoding.filter(
+  const sameEncodingChunks = isOfOurEpoch && summary?.encoding === encoding ? map!.rowChunks : [];
+  const chunks = sameEncodingChunks.filter(
     ({ digest, table }) => intactChunks.has(digest) && intactTables.has(table),
   );
-  const lost = ofEncoding.length - chunks.length;
-  if (lost > 0) {
-    warn(`${lost} chunks of snapshot ${summary!.id} are missing or corrupt: their rows are stored again`);
+  const lostChunkCount = sameEncodingChunks.length - chunks.length;
+  if (lostChunkCount > 0) {
+    warn(
+      `${lostChunkCount} chunks of snapshot ${summary!.id} are missing or corrupt: their rows are stored again`,
+    );
   }
   return { listing, summary, map, chunks, intactChunks };
 }
@@ -200,12 +205,12 @@ function findIntactObjects(
   { chunks, tables }: ClusterListing,
   damaged: ReadonlySet<string>,
 ): Map<string, number> {
-  const listed = requestedKind === 'chunk' ? chunks : tables;
+  const listedObjects = requestedKind === 'chunk' ? chunks : tables;
   return new Map(
     needs
       .filter(
         ({ kind, digest, size }) =>
-          kind === requestedKind && listed.get(digest) === size && !damaged.has(digest),
+          kind === requestedKind && listedObjects.get(digest) === size && !damaged.has(digest),
       )
       .map(({ digest, size }) => [digest, size]),
   );
@@ -224,7 +229,7 @@ export function findChunksInMinimumStorage(
 ): ReadonlySet<string> {
   const youngDigests = new Set<string>();
   for (const [digest, { storageClass, modified }] of classes) {
-    if (now.getTime() - modified.getTime() < minimumStorageDays(storageClass) * DAY_MS)
+    if (now.getTime() - modified.getTime() < getMinimumStorageDays(storageClass) * DAY_MS)
       youngDigests.add(digest);
   }
   return youngDigests;

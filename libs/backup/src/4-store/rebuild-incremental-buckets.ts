@@ -1,6 +1,6 @@
 import { type PlainBucket, type PlainBucketRow, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { crc32c, REVISION_KEY_SIZE, StatusHash, writeRevisionKey } from '@etcd-kloset/mvcc';
-import { leaseRow } from '@etcd-kloset/restore';
+import { buildLeaseRow } from '@etcd-kloset/restore';
 
 /*
  * An incremental snapshot cannot read the buckets other than `key`, because etcd's API does not expose them. It reuses its
@@ -46,14 +46,18 @@ export function rebuildBuckets(
     {
       name: Buffer.from(LEASE),
       sequence: findBucketSequence(LEASE),
-      rows: sortByKey(Array.from(leases, ([id, ttl]) => leaseRow(id, ttl))),
+      rows: sortByKey(Array.from(leases, ([id, ttl]) => buildLeaseRow(id, ttl))),
     },
-    { name: Buffer.from(META), sequence: findBucketSequence(META), rows: metaRows(basis, compactRevision) },
+    {
+      name: Buffer.from(META),
+      sequence: findBucketSequence(META),
+      rows: buildMetaRows(basis, compactRevision),
+    },
   ];
 }
 
 /** Returns the rows of `meta` as etcd has them after a compaction (server/storage/schema/bucket.go). */
-function metaRows({ meta }: Basis, compactRevision: number): PlainBucketRow[] {
+function buildMetaRows({ meta }: Basis, compactRevision: number): PlainBucketRow[] {
   const rows = new Map(meta.map(([key, value]) => [Buffer.from(key, 'hex').toString('latin1'), value]));
   if (compactRevision > 0) {
     const revision = Buffer.alloc(REVISION_KEY_SIZE);

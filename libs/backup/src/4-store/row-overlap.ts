@@ -40,7 +40,7 @@ export function createRowComparison(
   signal: AbortSignal | undefined,
 ): CompareRows {
   const results = new Map<string, Promise<RowOverlap | undefined>>();
-  const compare: CompareRows = async (snapshot) => {
+  const compareRows: CompareRows = async (snapshot) => {
     if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
     const { count: olderRows, placeholders, last } = countRowsUpTo(rows, snapshot.revision);
     const sizes = {
@@ -57,11 +57,14 @@ export function createRowComparison(
         sharedRevision: last,
         hasDiverged: false,
       };
-    const shared = await ignoreObjectError(findSharedRows(cluster, snapshot, rows, parent, signal), signal);
-    return shared && { ...sizes, ...shared };
+    const sharedRows = await ignoreObjectError(
+      findSharedRows(cluster, snapshot, rows, parent, signal),
+      signal,
+    );
+    return sharedRows && { ...sizes, ...sharedRows };
   };
   return (snapshot) => {
-    if (!results.has(snapshot.id)) results.set(snapshot.id, compare(snapshot));
+    if (!results.has(snapshot.id)) results.set(snapshot.id, compareRows(snapshot));
     return results.get(snapshot.id)!;
   };
 }
@@ -107,24 +110,25 @@ async function findSharedRows(
   const yieldIfDue = createEventLoopYielder(signal);
   const overlap = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
   const readBlock = async () => {
-    const next = await blocks.next();
-    return next.done === true ? undefined : next.value;
+    const nextBlock = await blocks.next();
+    return nextBlock.done === true ? undefined : nextBlock.value;
   };
   let [block, index] = [await readBlock(), 0];
   for (const { f64, u32, count } of rows.batches()) {
     await yieldIfDue();
     for (let row = 0; row < count; row++) {
-      const [main, sub] = [f64[row * ROW_F64 + MAIN]!, u32[row * ROW_U32 + SUB]!];
-      if (main > revision) return overlap;
+      const [mainRevision, subRevision] = [f64[row * ROW_F64 + MAIN]!, u32[row * ROW_U32 + SUB]!];
+      if (mainRevision > revision) return overlap;
       if ((u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) overlap.olderRows++;
-      const order = (): number => (block ? block.main[index]! - main || block.sub[index]! - sub : 1);
-      while (block && (index >= block.count || order() < 0))
+      const compareWithBlockRow = (): number =>
+        block ? block.main[index]! - mainRevision || block.sub[index]! - subRevision : 1;
+      while (block && (index >= block.count || compareWithBlockRow() < 0))
         if (++index >= block.count) [block, index] = [await readBlock(), 0];
       // A member may not have finished a compaction, so an additional old row proves nothing.
-      if (!block || order() > 0) overlap.hasDiverged ||= main > compactRevision;
+      if (!block || compareWithBlockRow() > 0) overlap.hasDiverged ||= mainRevision > compactRevision;
       else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) overlap.hasDiverged = true;
       else if (block.tombstone[index] === 0) {
-        overlap.sharedRevision = main;
+        overlap.sharedRevision = mainRevision;
         if (isPlaceholder(u32, row)) overlap.olderRows--;
         else overlap.sharedRows++;
       }
@@ -163,21 +167,23 @@ async function compareWithChangeLog(
   signal: AbortSignal | undefined,
 ): Promise<RowOverlap | undefined> {
   const segments = await readSegmentsAfter(cluster, empty, signal);
-  const stored = mergeCheckpoints(segments.map(listCheckpoints));
+  const storedCheckpoints = mergeCheckpoints(segments.map(listCheckpoints));
   const storedRevision = segments.reduce((highest, { to }) => Math.max(highest, to), 0);
-  const comparable = [...findCheckpoints(rows, compactRevision, new Set(stored.keys()))];
-  const shared = comparable.filter(([revision, checkpoint]) =>
-    checkpointsMatch(stored.get(revision), checkpoint),
+  const comparableCheckpoints = [
+    ...findCheckpoints(rows, compactRevision, new Set(storedCheckpoints.keys())),
+  ];
+  const sharedCheckpoints = comparableCheckpoints.filter(([revision, checkpoint]) =>
+    checkpointsMatch(storedCheckpoints.get(revision), checkpoint),
   );
-  if (stored.size === 0 || segments.every(({ after }) => after > Math.max(1, empty.revision)))
+  if (storedCheckpoints.size === 0 || segments.every(({ after }) => after > Math.max(1, empty.revision)))
     return undefined;
   return {
-    storedRows: stored.size,
+    storedRows: storedCheckpoints.size,
     storedRevision,
-    sharedRows: shared.length,
-    sharedRevision: shared.at(-1)?.[0] ?? 0,
-    olderRows: comparable.length,
-    hasDiverged: shared.length < comparable.length,
+    sharedRows: sharedCheckpoints.length,
+    sharedRevision: sharedCheckpoints.at(-1)?.[0] ?? 0,
+    olderRows: comparableCheckpoints.length,
+    hasDiverged: sharedCheckpoints.length < comparableCheckpoints.length,
   };
 }
 
@@ -188,12 +194,15 @@ async function countWritesSharedWithChangeLog(
   rows: RowSequence,
   signal: AbortSignal | undefined,
 ): Promise<number> {
-  const stored = mergeCheckpoints((await readSegmentsAfter(cluster, snapshot, signal)).map(listCheckpoints));
-  let shared = 0;
+  const storedCheckpoints = mergeCheckpoints(
+    (await readSegmentsAfter(cluster, snapshot, signal)).map(listCheckpoints),
+  );
+  let sharedCount = 0;
   for (const { f64, u32, count } of rows.batches())
     for (let row = 0; row < count; row++) {
       const isWrite = (u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0;
-      if (isWrite && stored.get(f64[row * ROW_F64 + MAIN]!)?.firstRow === u32[row * ROW_U32 + CRC]) shared++;
+      if (isWrite && storedCheckpoints.get(f64[row * ROW_F64 + MAIN]!)?.firstRow === u32[row * ROW_U32 + CRC])
+        sharedCount++;
     }
-  return shared;
+  return sharedCount;
 }

@@ -27,7 +27,7 @@ export async function storeAttachments(
 ): Promise<{ attachments: Attachment[]; sizes: Map<string, number>; added: number }> {
   const attachments: Attachment[] = [];
   const sizes = new Map<string, number>();
-  let added = 0;
+  let addedBytes = 0;
   for (const { name, bytes, mode, wholePath, linkTo, encrypted } of files) {
     const sha256 = hash('sha256', bytes, 'hex');
     const parentAttachment = parent?.attachments.find(
@@ -47,11 +47,11 @@ export async function storeAttachments(
       const { digest, size } = await putChunk(cluster, 'blocks', encodeBlocksPayload([block]));
       chunks.push(digest);
       sizes.set(digest, size);
-      added += size;
+      addedBytes += size;
     }
     attachments.push({ name, size: bytes.length, mode, sha256, chunks, wholePath, linkTo, encrypted });
   }
-  return { attachments, sizes, added };
+  return { attachments, sizes, added: addedBytes };
 }
 
 /** Stores the given buckets, which exclude `key`, in one chunk. */

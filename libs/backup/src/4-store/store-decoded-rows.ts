@@ -8,7 +8,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { LENGTH, LOCATION, ROW_F64, ROW_U32, type RowSequence } from '@etcd-kloset/mvcc';
 import { createEventLoopYielder, type ChunkJob, type Observer } from '@etcd-kloset/snapshot-io';
-import { CHUNK_LEVEL, type ChunkSink, encryptionTarget } from './chunk-sink.ts';
+import { CHUNK_LEVEL, type ChunkSink, buildEncryptionTarget } from './chunk-sink.ts';
 import { type Parent, findChunksInMinimumStorage } from './parent-snapshot.ts';
 import {
   ChunkWriter,
@@ -67,7 +67,7 @@ export async function storeAddedRows(
   const tracker = createStoreProgressTracker(options);
   const newRows = rows.count - known;
   tracker.matched({ newRows, knownRows: known, rowsToStore: newRows });
-  const uses = createEmptyLiveRowTrackers(parent.chunks);
+  const liveRowTrackers = createEmptyLiveRowTrackers(parent.chunks);
   const writer = new ChunkWriter({
     ...options,
     jobOf: createRowsJobFactory(options),
@@ -79,17 +79,21 @@ export async function storeAddedRows(
     await yieldIfDue();
     for (let i = 0; i < batch.count; i++, position++) {
       if (position < known) {
-        const place = batch.f64[i * ROW_F64 + LOCATION]!;
-        markLive(uses[Math.floor(place / ROW_PLACES)]!, place % ROW_PLACES, batch.u32[i * ROW_U32 + LENGTH]!);
+        const rowLocation = batch.f64[i * ROW_F64 + LOCATION]!;
+        markLive(
+          liveRowTrackers[Math.floor(rowLocation / ROW_PLACES)]!,
+          rowLocation % ROW_PLACES,
+          batch.u32[i * ROW_U32 + LENGTH]!,
+        );
         continue;
       }
-      const full = writer.add(batch, i);
-      if (full !== undefined) await full;
+      const backpressure = writer.add(batch, i);
+      if (backpressure !== undefined) await backpressure;
     }
   }
   return {
     ...(await writer.finish()),
-    kept: uses.filter((chunkUse) => chunkUse.rows > 0).map(withLiveMap),
+    kept: liveRowTrackers.filter((chunkUse) => chunkUse.rows > 0).map(withLiveMap),
     newRows,
     knownRows: known,
     rewrittenRows: 0,
@@ -102,7 +106,7 @@ function createRowsJobFactory({
   cluster,
   intake: { spool },
 }: Pick<StoreDecodedOptions, 'cluster' | 'intake'>): (cut: CutChunk) => ChunkJob {
-  const target = encryptionTarget(cluster);
+  const target = buildEncryptionTarget(cluster);
   return ({ rows, locations }) => ({
     kind: 'rows',
     spool,
@@ -120,16 +124,16 @@ function createStoreProgressTracker({ progress }: Observer): {
   readonly chunk: (stored: { rows: number; bytes: number }) => void;
 } {
   let counts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
-  const done = { rows: 0, bytes: 0 };
-  const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...done });
+  const totals = { rows: 0, bytes: 0 };
+  const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...totals });
   return {
     matched(matchedCounts) {
       counts = matchedCounts;
       emitProgress();
     },
     chunk({ rows, bytes }) {
-      done.rows += rows;
-      done.bytes += bytes;
+      totals.rows += rows;
+      totals.bytes += bytes;
       emitProgress();
     },
   };

@@ -1,5 +1,5 @@
 import {
-  chunksToRewrite,
+  chooseChunksToRewrite,
   type ChunkUse,
   createEmptyLiveRowTrackers,
   type Cluster,
@@ -81,10 +81,15 @@ export interface StoredRowsResult extends WrittenChunks {
 export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsResult> {
   const { cluster, rows } = options;
   const loadTable = treatUnreadableAsCorrupt(createTableLoader(cluster, options.parentTables));
-  const { parent, uses, newRows, newBytes } = await findRowsInParent(options, loadTable);
+  const { parent, uses: liveRowTrackers, newRows, newBytes } = await findRowsInParent(options, loadTable);
   const policy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
-  const rewrite = chunksToRewrite(uses, newBytes, policy, (digest) => options.young?.has(digest) === true);
-  const rewrittenRows = uses.reduce((sum, tracker, i) => sum + (rewrite[i] ? tracker.rows : 0), 0);
+  const rewrite = chooseChunksToRewrite(
+    liveRowTrackers,
+    newBytes,
+    policy,
+    (digest) => options.young?.has(digest) === true,
+  );
+  const rewrittenRows = liveRowTrackers.reduce((sum, tracker, i) => sum + (rewrite[i] ? tracker.rows : 0), 0);
   const knownRows = rows.count - newRows;
   options.onMatched?.({ newRows, knownRows, rowsToStore: newRows + rewrittenRows });
 
@@ -95,14 +100,14 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
       await yieldIfDue();
       for (let i = 0; i < batch.count; i++) {
         if (chunk[i]! >= 0 && !rewrite[chunk[i]!]) continue;
-        const full = writer.add(batch, i);
-        if (full !== undefined) await full;
+        const backpressure = writer.add(batch, i);
+        if (backpressure !== undefined) await backpressure;
       }
     }
   }
   return {
     ...(await writer.finish()),
-    kept: selectKeptChunks(uses, rewrite),
+    kept: selectKeptChunks(liveRowTrackers, rewrite),
     newRows,
     knownRows,
     rewrittenRows,
@@ -146,13 +151,13 @@ async function findRowsInParent(options: StoreRowsOptions, loadTable: LoadTable)
       return await matchRowsWithParent(options, parent, loadTable);
     } catch (error) {
       const table = error instanceof KlosetStoreError ? error.context['table'] : undefined;
-      const intact = parent.filter((chunk) => chunk.table !== table);
-      if (intact.length === parent.length) throw error;
-      const lost = parent.length - intact.length;
+      const intactChunks = parent.filter((chunk) => chunk.table !== table);
+      if (intactChunks.length === parent.length) throw error;
+      const lostChunkCount = parent.length - intactChunks.length;
       options.warn?.(
-        `${(error as Error).message} The rows of the ${lost} chunks that it lists are stored again.`,
+        `${(error as Error).message} The rows of the ${lostChunkCount} chunks that it lists are stored again.`,
       );
-      parent = intact;
+      parent = intactChunks;
     }
   }
 }
@@ -162,7 +167,7 @@ async function matchRowsWithParent(
   parent: readonly RowChunk[],
   loadTable: LoadTable,
 ): Promise<KnownRows> {
-  const uses = createEmptyLiveRowTrackers(parent);
+  const liveRowTrackers = createEmptyLiveRowTrackers(parent);
   let newRows = 0;
   let newBytes = 0;
   const yieldIfDue = createEventLoopYielder(signal);
@@ -174,14 +179,14 @@ async function matchRowsWithParent(
     for (let i = 0; i < batch.count; i++) {
       const size = batch.u32[i * ROW_U32 + LENGTH]!;
       if (chunk[i]! >= 0) {
-        markLive(uses[chunk[i]!]!, index[i]!, size);
+        markLive(liveRowTrackers[chunk[i]!]!, index[i]!, size);
       } else {
         newRows++;
         newBytes += size;
       }
     }
   }
-  return { parent, uses, newRows, newBytes };
+  return { parent, uses: liveRowTrackers, newRows, newBytes };
 }
 
 function selectKeptChunks(uses: readonly ChunkUse[], rewrite: readonly boolean[]): RowChunk[] {
@@ -243,8 +248,8 @@ export class ChunkWriter {
    * succeed.
    */
   add(...row: Parameters<ChunkCutter['add']>): Promise<void> | undefined {
-    const cut = this.#cutter.add(...row);
-    return cut === undefined ? undefined : this.#write(cut);
+    const completedChunk = this.#cutter.add(...row);
+    return completedChunk === undefined ? undefined : this.#write(completedChunk);
   }
 
   /**
@@ -255,8 +260,8 @@ export class ChunkWriter {
    */
   async finish(): Promise<WrittenChunks> {
     const { sink, signal } = this.#options;
-    const last = this.#cutter.flush();
-    if (last !== undefined) await this.#write(last);
+    const lastChunk = this.#cutter.flush();
+    if (lastChunk !== undefined) await this.#write(lastChunk);
     await unlessAborted(sink.drain(), signal);
     // Let the chunks that are already stored reach their tables first.
     await this.#tabling;
@@ -316,11 +321,11 @@ export class ChunkWriter {
     this.#isTabling = true;
     try {
       for (;;) {
-        const first = this.#pending[0];
-        if (first?.stored === undefined || this.#closed) break;
+        const oldestChunk = this.#pending[0];
+        if (oldestChunk?.stored === undefined || this.#closed) break;
         this.#pending.shift();
-        await this.#tables.add(first);
-        this.#pendingRows -= first.rows;
+        await this.#tables.add(oldestChunk);
+        this.#pendingRows -= oldestChunk.rows;
         this.#wake();
       }
     } catch (error) {
@@ -369,40 +374,40 @@ export class ChunkCutter {
   add(batch: RowBatch, i: number): CutChunk | undefined {
     if (this.#rows.count === this.#locations.length) this.#grow();
     const rows = this.#rows;
-    const at = rows.count++;
-    const u = i * ROW_U32;
-    rows.main[at] = batch.f64[i * ROW_F64 + MAIN]!;
-    rows.sub[at] = batch.u32[u + SUB]!;
-    rows.length[at] = batch.u32[u + LENGTH]!;
-    rows.tombstone[at] = batch.u32[u + FLAGS]! & FLAG_TOMBSTONE;
-    rows.crc[at] = batch.u32[u + CRC]!;
-    rows.hash.set(batch.bytes.subarray((u + HASH) * 4, (u + HASH) * 4 + 16), at * 16);
-    this.#locations[at] = batch.f64[i * ROW_F64 + LOCATION]!;
-    this.#bytes += batch.u32[u + LENGTH]!;
+    const rowIndex = rows.count++;
+    const u32Offset = i * ROW_U32;
+    rows.main[rowIndex] = batch.f64[i * ROW_F64 + MAIN]!;
+    rows.sub[rowIndex] = batch.u32[u32Offset + SUB]!;
+    rows.length[rowIndex] = batch.u32[u32Offset + LENGTH]!;
+    rows.tombstone[rowIndex] = batch.u32[u32Offset + FLAGS]! & FLAG_TOMBSTONE;
+    rows.crc[rowIndex] = batch.u32[u32Offset + CRC]!;
+    rows.hash.set(batch.bytes.subarray((u32Offset + HASH) * 4, (u32Offset + HASH) * 4 + 16), rowIndex * 16);
+    this.#locations[rowIndex] = batch.f64[i * ROW_F64 + LOCATION]!;
+    this.#bytes += batch.u32[u32Offset + LENGTH]!;
     return this.#bytes >= CHUNK_BYTES || rows.count >= CHUNK_ROWS ? this.flush() : undefined;
   }
 
   /** Returns the rows collected so far as a chunk, and starts a new one. */
   flush(): CutChunk | undefined {
     if (this.#rows.count === 0) return undefined;
-    const cut = { rows: this.#rows, locations: this.#locations, bytes: this.#bytes };
+    const completedChunk = { rows: this.#rows, locations: this.#locations, bytes: this.#bytes };
     this.#rows = newRowColumns(1024);
     this.#locations = new Float64Array(1024);
     this.#bytes = 0;
-    return cut;
+    return completedChunk;
   }
 
   #grow(): void {
-    const old = this.#rows;
-    const rows = newRowColumns(old.count * 4);
-    rows.count = old.count;
-    rows.main.set(old.main);
-    rows.sub.set(old.sub);
-    rows.length.set(old.length);
-    rows.tombstone.set(old.tombstone);
-    rows.crc.set(old.crc);
-    rows.hash.set(old.hash);
-    const locations = new Float64Array(old.count * 4);
+    const oldRows = this.#rows;
+    const rows = newRowColumns(oldRows.count * 4);
+    rows.count = oldRows.count;
+    rows.main.set(oldRows.main);
+    rows.sub.set(oldRows.sub);
+    rows.length.set(oldRows.length);
+    rows.tombstone.set(oldRows.tombstone);
+    rows.crc.set(oldRows.crc);
+    rows.hash.set(oldRows.hash);
+    const locations = new Float64Array(oldRows.count * 4);
     locations.set(this.#locations);
     this.#rows = rows;
     this.#locations = locations;

@@ -32,8 +32,8 @@ export async function storeTables(
   tableSizes: ReadonlyMap<string, number>,
   loadTable: LoadTable,
 ): Promise<StoredTables> {
-  const byTable = Map.groupBy(keptChunks, (chunk) => chunk.table);
-  const tables = [...byTable].map(([digest, chunks]) => ({
+  const chunksByTable = Map.groupBy(keptChunks, (chunk) => chunk.table);
+  const tables = [...chunksByTable].map(([digest, chunks]) => ({
     digest,
     chunks,
     rows: chunks.reduce((sum, chunk) => sum + chunk.rows, 0),
@@ -44,7 +44,7 @@ export async function storeTables(
     chooseIndexesForSizeTieredMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS),
   );
 
-  const merged = await Promise.all(
+  const mergedSections = await Promise.all(
     tables
       .filter((_, i) => merge.has(i))
       .map(async ({ digest, chunks }) => {
@@ -52,26 +52,29 @@ export async function storeTables(
         return chunks.map((chunk) => ({ section: sections[chunk.section]!, live: chunk.live }));
       }),
   );
-  const toWrite = [...merged.flat(), ...written.map((section) => ({ section, live: undefined }))];
-  toWrite.sort((a, b) => compareByRevision(a.section, b.section));
+  const sectionsToWrite = [
+    ...mergedSections.flat(),
+    ...written.map((section) => ({ section, live: undefined })),
+  ];
+  sectionsToWrite.sort((a, b) => compareByRevision(a.section, b.section));
 
   const keptTables = tables.filter((_, i) => !merge.has(i));
   const rowChunks: RowChunk[] = keptTables.flatMap(({ chunks }) => chunks);
   const list = keptTables.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
-  let added = 0;
-  for (const group of groupIntoTables(toWrite)) {
+  let addedBytes = 0;
+  for (const group of groupIntoTables(sectionsToWrite)) {
     const table = encryptTable(
       cluster,
       group.map(({ section }) => section),
     );
     await putObject(cluster.store, tableName(cluster.id, table.digest), table.parts);
-    added += table.size;
+    addedBytes += table.size;
     list.push({ digest: table.digest, size: table.size });
     group.forEach(({ section: { columns: _, ...section }, live }, place) => {
       rowChunks.push({ ...section, table: table.digest, section: place, live });
     });
   }
-  return { rowChunks: rowChunks.sort(compareByRevision), tables: list, added };
+  return { rowChunks: rowChunks.sort(compareByRevision), tables: list, added: addedBytes };
 }
 
 function compareByRevision(
@@ -82,17 +85,17 @@ function compareByRevision(
 }
 
 function groupIntoTables<T extends { section: TableSection }>(sections: readonly T[]): T[][] {
-  const all: T[][] = [];
+  const groups: T[][] = [];
   let rows = TABLE_ROWS;
-  for (const each of sections) {
-    if (rows + each.section.rows > TABLE_ROWS) {
-      all.push([]);
+  for (const section of sections) {
+    if (rows + section.section.rows > TABLE_ROWS) {
+      groups.push([]);
       rows = 0;
     }
-    all.at(-1)!.push(each);
-    rows += each.section.rows;
+    groups.at(-1)!.push(section);
+    rows += section.section.rows;
   }
-  return all;
+  return groups;
 }
 
 /** The maximum number of rows in a table, which is then about 7 MB. */

@@ -4,7 +4,7 @@ import {
   ensureClusterConfigObject,
   listClusterObjects,
   openStore,
-  ownerRing,
+  createOwnerRing,
   addEpoch,
   readSummary,
   rotateKeys,
@@ -241,7 +241,7 @@ describe('a draft is not committed', () => {
 
   it('when the keys have been rotated in the meantime', async () => {
     const drafted = await draft(makeWrites(10));
-    const rotated = ownerRing(addEpoch(test.bundle));
+    const rotated = createOwnerRing(addEpoch(test.bundle));
     const cluster = clusterByName(test.cluster.store, rotated, 'prod');
     await expect(commit(drafted, cluster)).rejects.toMatchObject({ code: 'draft.stale', retryable: true });
     expect((await listClusterObjects(test.cluster)).snapshots).toEqual([]);

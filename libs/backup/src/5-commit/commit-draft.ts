@@ -68,8 +68,8 @@ async function writeTablesAndRecord(
   const { now = () => new Date(), loadTable = createTableLoader(cluster, draft.tables) } = options;
   const { startedAt, bucketChunks, attachmentChunks } = draft;
   if (options.isNew !== true) {
-    const before = await confirmExistingSnapshot(cluster, draft.summary.id);
-    if (before !== undefined) return before;
+    const existingSnapshot = await confirmExistingSnapshot(cluster, draft.summary.id);
+    if (existingSnapshot !== undefined) return existingSnapshot;
   }
   await recheckEpochBeforeCommit(cluster, {
     begun: startedAt,
@@ -97,7 +97,7 @@ async function writeTablesAndRecord(
   ]);
   const chunkBytes = sections.reduce((sum, { objectSize }) => sum + objectSize, 0);
   const { bytes } = draft.summary;
-  const committing = commitSnapshotRecord({
+  const commitPromise = commitSnapshotRecord({
     cluster,
     summary: {
       ...draft.summary,
@@ -112,7 +112,7 @@ async function writeTablesAndRecord(
     now,
     clock,
   });
-  return timeStage(options, 'commit', committing);
+  return timeStage(options, 'commit', commitPromise);
 }
 
 function buildTableSectionsFromDraft(
@@ -120,9 +120,9 @@ function buildTableSectionsFromDraft(
   storedOf: (sequence: number) => StoredChunk | undefined,
 ): TableSection[] {
   return draft.sections.map((section) => {
-    const stored = section.stored ?? storedOf(section.sequence);
-    if (stored === undefined) throw missingChunkError(draft, section.sequence);
-    return toTableSection(section, stored);
+    const storedChunk = section.stored ?? storedOf(section.sequence);
+    if (storedChunk === undefined) throw missingChunkError(draft, section.sequence);
+    return toTableSection(section, storedChunk);
   });
 }
 

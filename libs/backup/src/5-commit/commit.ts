@@ -1,7 +1,7 @@
 import {
   KlosetStoreError,
   listAfterCommit,
-  deletionTimings,
+  getDeletionTimings,
   putObject,
   readPlainRecord,
   encryptRecord,
@@ -40,30 +40,30 @@ export interface CommitInput {
 export async function commitSnapshotRecord(input: CommitInput): Promise<SnapshotSummary> {
   const { cluster, summary, map, attachmentSizes, startedAt, now } = input;
   await (input.clock ?? requireSaneClock(cluster.store.storage, now));
-  const elapsed = now().getTime() - startedAt.getTime();
-  if (elapsed > deletionTimings(cluster.store).backupMs) {
+  const elapsedMs = now().getTime() - startedAt.getTime();
+  if (elapsedMs > getDeletionTimings(cluster.store).backupMs) {
     throw new KlosetStoreError(
       'store.backup-too-long',
-      `the backup took ${Math.round(elapsed / 3_600_000)} hours: the objects that it reuses may have been pruned in the meantime`,
+      `the backup took ${Math.round(elapsedMs / 3_600_000)} hours: the objects that it reuses may have been pruned in the meantime`,
       {
         advice: 'Find out what delayed it, and run it again.',
         retryable: true,
       },
     );
   }
-  const needs = listNeededObjects(map, attachmentSizes);
-  const { parts, summary: final } = encryptRecordWithSize(cluster, summary, map, needs);
+  const neededObjects = listNeededObjects(map, attachmentSizes);
+  const { parts, summary: finalSummary } = encryptRecordWithSize(cluster, summary, map, neededObjects);
   if ((await putObject(cluster.store, snapshotName(cluster.id, summary.id), parts)) === 'exists') {
     const existingSnapshot = await confirmExistingSnapshot(cluster, summary.id);
     if (existingSnapshot !== undefined) return existingSnapshot;
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
-  const since = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
-  await requireRecordAndObjectsStored(cluster, summary.id, needs, {
-    since,
+  const cutoffTime = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
+  await requireRecordAndObjectsStored(cluster, summary.id, neededObjects, {
+    since: cutoffTime,
     backup: { parent: summary.parent },
   });
-  return final;
+  return finalSummary;
 }
 
 /**
@@ -93,13 +93,13 @@ async function tryReadRecord(cluster: Cluster, id: string): Promise<PlainRecord 
 }
 
 function listNeededObjects(map: SnapshotMap, attachmentSizes: ReadonlyMap<string, number>): NeededObject[] {
-  const needs = new Map<string, NeededObject>();
+  const neededObjects = new Map<string, NeededObject>();
   for (const { digest, objectSize } of map.rowChunks)
-    needs.set(digest, { kind: 'chunk', digest, size: objectSize });
-  for (const { digest, size } of map.bucketChunks) needs.set(digest, { kind: 'chunk', digest, size });
-  for (const [digest, size] of attachmentSizes) needs.set(digest, { kind: 'chunk', digest, size });
-  for (const { digest, size } of map.tables) needs.set(digest, { kind: 'table', digest, size });
-  return [...needs.values()];
+    neededObjects.set(digest, { kind: 'chunk', digest, size: objectSize });
+  for (const { digest, size } of map.bucketChunks) neededObjects.set(digest, { kind: 'chunk', digest, size });
+  for (const [digest, size] of attachmentSizes) neededObjects.set(digest, { kind: 'chunk', digest, size });
+  for (const { digest, size } of map.tables) neededObjects.set(digest, { kind: 'table', digest, size });
+  return [...neededObjects.values()];
 }
 
 /** Encrypts the record twice, which is cheap, so that `bytes.added` can include the record's own size. */
@@ -143,16 +143,16 @@ export async function requireRecordAndObjectsStored(
   { since, again = 'Run the backup again', ...options }: CompleteOptions = {},
 ): Promise<void> {
   const { chunks, tables, snapshots } = await listAfterCommit(cluster, new Map([[id, since]]), options);
-  const missing = needs.filter(
+  const missingObjects = needs.filter(
     ({ kind, digest, size }) => (kind === 'chunk' ? chunks : tables).get(digest) !== size,
   );
-  if (missing.length === 0 && snapshots.includes(id)) return;
-  const names = missing.slice(0, 3).map(({ kind, digest }) => `${kind} ${digest}`);
+  if (missingObjects.length === 0 && snapshots.includes(id)) return;
+  const names = missingObjects.slice(0, 3).map(({ kind, digest }) => `${kind} ${digest}`);
   throw new KlosetStoreError(
     'store.incomplete',
-    missing.length === 0
+    missingObjects.length === 0
       ? `the record of snapshot ${id} is not in the store after it was written`
-      : `${missing.length} objects that snapshot ${id} needs are not in the store: ${names.join(', ')}`,
+      : `${missingObjects.length} objects that snapshot ${id} needs are not in the store: ${names.join(', ')}`,
     {
       advice: `${again}, which uploads the missing objects. Also find out what deletes objects from the store.`,
       retryable: true,

@@ -31,11 +31,11 @@ const MAX_CHUNK_ROWS = 1 << 20;
  * Encodes a draft. The result is a few kilobytes for a typical backup, and a few megabytes for a large one.
  */
 export function encodeDraft(draft: SnapshotDraft): Uint8Array {
-  const plain = writeDraft(draft);
+  const plaintext = writeDraft(draft);
   const head = Buffer.alloc(HEAD_BYTES);
   head[0] = VERSION;
-  head.writeUInt32LE(plain.length, 1);
-  return Buffer.concat([head, compress(plain)]);
+  head.writeUInt32LE(plaintext.length, 1);
+  return Buffer.concat([head, compress(plaintext)]);
 }
 
 /** @throws SnapshotOperationError `draft.unreadable` */
@@ -61,7 +61,7 @@ export function decodeDraft(bytes: Uint8Array): SnapshotDraft {
 }
 
 function writeDraft(draft: SnapshotDraft): Uint8Array {
-  const out = new ByteWriter(64 * 1024)
+  const writer = new ByteWriter(64 * 1024)
     .raw(Buffer.from(draft.store, 'hex'))
     .raw(Buffer.from(draft.cluster, 'hex'))
     .varint(draft.epoch)
@@ -69,15 +69,15 @@ function writeDraft(draft: SnapshotDraft): Uint8Array {
     .varint(draft.newestConfig === undefined ? 0 : Number(draft.newestConfig))
     .lengthPrefixed(encodeSummary(draft.summary));
   for (const objects of [draft.tables, draft.bucketChunks, draft.attachmentChunks]) {
-    out.varint(objects.length);
-    for (const object of objects) writeDigestAndSize(out, object);
+    writer.varint(objects.length);
+    for (const object of objects) writeDigestAndSize(writer, object);
   }
   const tables = new Map(draft.tables.map(({ digest }, i) => [digest, i]));
-  out.varint(draft.rowChunks.length);
-  for (const chunk of draft.rowChunks) writeRowChunk(out, chunk, tables);
-  out.varint(draft.sections.length);
-  for (const section of draft.sections) writeSection(out, section);
-  return out.finish();
+  writer.varint(draft.rowChunks.length);
+  for (const chunk of draft.rowChunks) writeRowChunk(writer, chunk, tables);
+  writer.varint(draft.sections.length);
+  for (const section of draft.sections) writeSection(writer, section);
+  return writer.finish();
 }
 
 function readDraft(plain: Uint8Array): SnapshotDraft {
@@ -126,9 +126,9 @@ function readRowChunk(reader: ByteReader, tables: readonly StoredChunk[]): RowCh
   const table = tables[reader.varint()]?.digest;
   if (table === undefined) throw reader.malformedError('a chunk has a table that it does not list');
   const section = reader.varint();
-  const place = readChunkExtent(reader);
-  const live = readFlag(reader) ? reader.raw(Math.ceil(place.rows / 8)) : undefined;
-  return { digest, objectSize, table, section, ...place, live };
+  const extent = readChunkExtent(reader);
+  const liveMap = readFlag(reader) ? reader.raw(Math.ceil(extent.rows / 8)) : undefined;
+  return { digest, objectSize, table, section, ...extent, live: liveMap };
 }
 
 function writeSection(out: ByteWriter, section: DraftSection): void {
@@ -141,8 +141,8 @@ function writeSection(out: ByteWriter, section: DraftSection): void {
 
 function readSection(reader: ByteReader): DraftSection {
   const sequence = reader.varint();
-  const stored = readFlag(reader) ? readDigestAndSize(reader) : undefined;
-  return { sequence, stored, ...readChunkExtent(reader), columns: reader.lengthPrefixed() };
+  const storedChunk = readFlag(reader) ? readDigestAndSize(reader) : undefined;
+  return { sequence, stored: storedChunk, ...readChunkExtent(reader), columns: reader.lengthPrefixed() };
 }
 
 /** The properties of a chunk's rows that are known without its table. */

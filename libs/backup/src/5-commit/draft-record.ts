@@ -105,7 +105,7 @@ export async function draftRecord(
 ): Promise<SnapshotDraft> {
   const { cluster, startedAt, signal } = options;
   const isLive = options.readClusterRevision !== undefined;
-  const [attached, end] = await Promise.all([
+  const [storedAttachments, end] = await Promise.all([
     storeAttachments(cluster, options.attachments, parent),
     isLive ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal) : undefined,
   ]);
@@ -113,7 +113,7 @@ export async function draftRecord(
   const link = await linkToStoredHistory(options, end, compareRows, scannedContent);
   const etcd = { ...options.facts.etcd, ...link };
   const clockOffsetMs = await options.clockOffset;
-  const last = findCheckpoints(
+  const lastCheckpoint = findCheckpoints(
     scannedContent.sequence,
     scannedContent.compactRevision,
     new Set([scannedContent.revision]),
@@ -148,9 +148,9 @@ export async function draftRecord(
   });
 
   const rowChunks = [...stored.kept, ...stored.tabled];
-  const used = new Set(rowChunks.map(({ table }) => table));
+  const usedTables = new Set(rowChunks.map(({ table }) => table));
   const tables = [
-    ...(parent.map?.tables ?? []).filter(({ digest }) => used.has(digest)),
+    ...(parent.map?.tables ?? []).filter(({ digest }) => usedTables.has(digest)),
     ...[...stored.tables].map(([digest, size]) => ({ digest, size })),
   ];
   return {
@@ -159,10 +159,10 @@ export async function draftRecord(
     epoch: cluster.ring.epoch,
     startedAt,
     summary: {
-      ...buildSummary(id, options, parent, stored, scannedContent, attached),
+      ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments),
       etcd,
-      lastRowCrc: last?.firstRow,
-      laterRowsCrc: last?.laterRows,
+      lastRowCrc: lastCheckpoint?.firstRow,
+      laterRowsCrc: lastCheckpoint?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
       insteadOf,
       contestedBy:
@@ -174,7 +174,7 @@ export async function draftRecord(
     tables,
     sections: stored.sections,
     bucketChunks: [...(scannedContent.keptBucketChunks ?? []), ...scannedContent.bucketChunks],
-    attachmentChunks: [...attached.sizes].map(([digest, size]) => ({ digest, size })),
+    attachmentChunks: [...storedAttachments.sizes].map(([digest, size]) => ({ digest, size })),
     newestConfig: parent.listing.configs.at(-1),
   };
 }
@@ -209,7 +209,7 @@ async function compareChangeLogWithSnapshot(
   const { cluster, facts, signal } = options;
   const { sequence: rows, revision, compactRevision } = scannedContent;
   if (rows === undefined) return;
-  const observed = {
+  const observation = {
     etcdCluster: etcd.clusterId,
     timeline: etcd.timeline,
     time: facts.time,
@@ -217,7 +217,7 @@ async function compareChangeLogWithSnapshot(
     compactRevision,
     rows,
   };
-  for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observed, signal)) {
+  for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observation, signal)) {
     // Retract only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
     // cluster was restored, which is when restore points are needed most.
     const isWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
@@ -251,18 +251,18 @@ async function resolveUnambiguousSnapshot(
   { revision, compactRevision, total: rows, sequence }: ScannedContent,
 ): Promise<string | undefined> {
   // An imported file says nothing about the cluster that the name stands for, if a snapshot of that cluster exists.
-  const previous = end?.snapshot ?? parent.summary;
+  const previousSnapshot = end?.snapshot ?? parent.summary;
   if (
     isAlreadyCompared === true ||
     isNewCluster === true ||
     facts.isDoubted === true ||
-    previous === undefined
+    previousSnapshot === undefined
   )
     return undefined;
   const isContinued =
-    link !== undefined && link.linkedRevision > 0 && link.timeline === previous.etcd.timeline;
-  const overtakenBackup = await findOvertakenBackup(cluster, previous, parent.listing.snapshots);
-  if (isContinued && (previous.insteadOf ?? parent.read.rival ?? overtakenBackup) === undefined)
+    link !== undefined && link.linkedRevision > 0 && link.timeline === previousSnapshot.etcd.timeline;
+  const overtakenBackup = await findOvertakenBackup(cluster, previousSnapshot, parent.listing.snapshots);
+  if (isContinued && (previousSnapshot.insteadOf ?? parent.read.rival ?? overtakenBackup) === undefined)
     return undefined;
   const compareWithStored: CompareRows = (snapshot) =>
     sequence && end
@@ -284,9 +284,15 @@ async function resolveUnambiguousSnapshot(
     compareRows: compareWithStored,
   };
   const unambiguousId =
-    (await findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read)) ??
+    (await findLastUnambiguousSnapshotId(cluster, newcomer, previousSnapshot, parent.read)) ??
     (overtakenBackup &&
-      (await compareWithOvertakenBackup(cluster, newcomer, previous, overtakenBackup, parent.listing)));
+      (await compareWithOvertakenBackup(
+        cluster,
+        newcomer,
+        previousSnapshot,
+        overtakenBackup,
+        parent.listing,
+      )));
   return unambiguousId === undefined || (await isNewClusterConfirmed(cluster, unambiguousId))
     ? undefined
     : unambiguousId;
@@ -321,9 +327,9 @@ function buildSummary(
     bytes: {
       stream: intake.size + (intake.trailer === undefined ? 0 : 32),
       added:
-        sum(stored.tabled.map(({ objectSize }) => objectSize)) +
-        sum([...stored.tables.values()]) +
-        sum(scannedContent.bucketChunks.map(({ size }) => size)) +
+        sumNumbers(stored.tabled.map(({ objectSize }) => objectSize)) +
+        sumNumbers([...stored.tables.values()]) +
+        sumNumbers(scannedContent.bucketChunks.map(({ size }) => size)) +
         attached.added,
     },
     chunks: {
@@ -353,7 +359,7 @@ function buildSummary(
   };
 }
 
-function sum(numbers: readonly number[]): number {
+function sumNumbers(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
 }
 

@@ -1,15 +1,15 @@
 import {
   type Cluster,
-  idBetween,
+  generateIdBetween,
   isBackdatedId,
   isObjectError,
   newBackdatedId,
   newTimestampedId,
-  observedAtMs,
+  getObservationTimeMs,
   readSummary,
   SKEW_MS,
   type SnapshotSummary,
-  timeOfId,
+  parseIdTime,
   timestampPrefix,
 } from '@etcd-kloset/kloset';
 
@@ -23,9 +23,11 @@ export function sortAfterParent(
   parent: SnapshotSummary | undefined,
 ): Date {
   const time = new Date(hostTime.getTime() + clockOffsetMs);
-  if (parent?.source !== 'cluster' || observedAtMs(parent) >= time.getTime()) return time;
-  const earliest = timeOfId(parent.id).getTime() + 1;
-  return earliest > time.getTime() && earliest - time.getTime() <= 2 * SKEW_MS ? new Date(earliest) : time;
+  if (parent?.source !== 'cluster' || getObservationTimeMs(parent) >= time.getTime()) return time;
+  const earliestMs = parseIdTime(parent.id).getTime() + 1;
+  return earliestMs > time.getTime() && earliestMs - time.getTime() <= 2 * SKEW_MS
+    ? new Date(earliestMs)
+    : time;
 }
 
 /** A snapshot with a corrupt record must not stay the latest one only because the clock of its host was ahead. */
@@ -34,11 +36,11 @@ export async function sortAfterCorruptRecord(
   listed: readonly string[],
   time: Date,
 ): Promise<Date> {
-  const last = listed.findLast((id) => !isBackdatedId(id));
-  if (last === undefined) return time;
-  const aheadMs = timeOfId(last).getTime() + 1 - time.getTime();
+  const lastId = listed.findLast((id) => !isBackdatedId(id));
+  if (lastId === undefined) return time;
+  const aheadMs = parseIdTime(lastId).getTime() + 1 - time.getTime();
   const isInTheWay =
-    aheadMs > 0 && aheadMs <= SKEW_MS && (await tryReadRevision(cluster, last)) === undefined;
+    aheadMs > 0 && aheadMs <= SKEW_MS && (await tryReadRevision(cluster, lastId)) === undefined;
   return isInTheWay ? new Date(time.getTime() + aheadMs) : time;
 }
 
@@ -64,8 +66,8 @@ export async function newSnapshotId(
   const sameTime = listed.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
   if (sameTime.length === 0) return id;
   const revisions = await Promise.all(sameTime.map((each) => tryReadRevision(cluster, each)));
-  const at = revisions.findLastIndex((each) => each !== undefined && each <= revision);
-  return idBetween(sameTime[at], sameTime[at + 1]) ?? id;
+  const precedingIndex = revisions.findLastIndex((each) => each !== undefined && each <= revision);
+  return generateIdBetween(sameTime[precedingIndex], sameTime[precedingIndex + 1]) ?? id;
 }
 
 async function tryReadRevision(cluster: Cluster, id: string): Promise<number | undefined> {

@@ -6,7 +6,7 @@ import {
   createMasterBundle,
   decryptForOwner,
   issueWriterCredential,
-  ownerRing,
+  createOwnerRing,
 } from '@etcd-kloset/kloset';
 import { HostFileCollector, readCollectedHostFiles } from './collected-host-files.ts';
 import { type EncryptedAttachment } from './read-attachments.ts';
@@ -39,7 +39,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const read = (cluster = 'prod'): Promise<EncryptedAttachment[]> =>
   readCollectedHostFiles(outputFile, writer, cluster, (warning) => warnings.push(warning));
-const decrypt = ({ name, encrypted }: EncryptedAttachment, ring = ownerRing(bundle)): string =>
+const decrypt = ({ name, encrypted }: EncryptedAttachment, ring = createOwnerRing(bundle)): string =>
   Buffer.from(decryptForOwner(ring, ring.clusterIdOf('prod'), encrypted, name)).toString();
 
 describe('collected host files', () => {

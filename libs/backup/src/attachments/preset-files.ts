@@ -7,7 +7,7 @@ import {
   type AttachPreset,
   badAttachmentError,
   type PresetPaths,
-  presetPaths,
+  listPresetPaths,
   requireNoAgeIdentity,
   requireOrdinaryFolder,
   requireWithinSizeLimit,
@@ -41,29 +41,34 @@ interface FoundFile {
  */
 export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise<PresetFiles> {
   const host: HostFiles = { root };
-  const malformed: HostError[] = [];
-  const { essential, usual, possible, named } = await resolvePresetPaths(preset, host, malformed);
+  const parseErrors: HostError[] = [];
+  const {
+    essential,
+    usual,
+    possible,
+    named: namedFiles,
+  } = await resolvePresetPaths(preset, host, parseErrors);
   const filesByName = new Map<string, FoundFile>();
-  const missing: string[] = [];
-  for (const name of [...new Set([...essential, ...usual, ...named, ...possible])]) {
+  const missingFiles: string[] = [];
+  for (const name of [...new Set([...essential, ...usual, ...namedFiles, ...possible])]) {
     const files = await listFiles(host, name, []);
     for (const file of files) filesByName.set(file.name, file);
-    if (files.length === 0 && !possible.includes(name)) missing.push(name);
+    if (files.length === 0 && !possible.includes(name)) missingFiles.push(name);
   }
-  const warnings = malformed.map(
+  const warnings = parseErrors.map(
     ({ message }) => `${message}. Files that it names may be missing from this backup`,
   );
-  if (essential.every((name) => missing.includes(name))) {
-    if (malformed.length === 0) throw wrongDistributionError(preset, root, essential);
+  if (essential.every((name) => missingFiles.includes(name))) {
+    if (parseErrors.length === 0) throw wrongDistributionError(preset, root, essential);
     warnings.push(`this backup lacks /${essential.join(', /')}, which a restore needs`);
   }
-  const lost = named.find((name) => missing.includes(name));
-  if (lost !== undefined) throw missingApiServerFileError(root, lost);
+  const missingNamedFile = namedFiles.find((name) => missingFiles.includes(name));
+  if (missingNamedFile !== undefined) throw missingApiServerFileError(root, missingNamedFile);
   const files = [...filesByName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   requireWithinSizeLimit(files);
   return {
     files: await Promise.all(files.map(readFoundFile)),
-    missing: missing.map((name) => `/${name}`),
+    missing: missingFiles.map((name) => `/${name}`),
     warnings,
   };
 }
@@ -80,7 +85,7 @@ async function resolvePresetPaths(
   malformed: HostError[],
 ): Promise<PresetPaths> {
   try {
-    return await presetPaths(preset, host, malformed);
+    return await listPresetPaths(preset, host, malformed);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     const { context, cause } = error;
@@ -99,25 +104,27 @@ async function listFiles(
   name: string,
   ancestorPaths: readonly string[],
 ): Promise<FoundFile[]> {
-  const place = await withReadErrors(path.join(host.root, name), () => resolveHostPath(host, name).here);
-  const stats = await statIfExists(place);
+  const hostPath = await withReadErrors(path.join(host.root, name), () => resolveHostPath(host, name).here);
+  const stats = await statIfExists(hostPath);
   if (stats?.isFile() === true) {
     const { mode, size } = stats;
-    return [{ name, file: place, mode: mode & 0o777, size, linkTo: siblingLinkTarget(host, name, place) }];
+    return [
+      { name, file: hostPath, mode: mode & 0o777, size, linkTo: findSiblingLinkTarget(host, name, hostPath) },
+    ];
   }
   // Sockets and pipes are skipped, because the programs that use them create them.
-  if (stats?.isDirectory() !== true || ancestorPaths.includes(place)) return [];
-  const entries = await withReadErrors(place, () => readdir(place));
-  requireOrdinaryFolder(place, entries);
+  if (stats?.isDirectory() !== true || ancestorPaths.includes(hostPath)) return [];
+  const entries = await withReadErrors(hostPath, () => readdir(hostPath));
+  requireOrdinaryFolder(hostPath, entries);
   const files: FoundFile[] = [];
   for (const entry of entries.sort()) {
-    files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, place])));
+    files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, hostPath])));
   }
   return files;
 }
 
 /** Returns the target's name if `name` is a symlink to a file in the same folder. */
-function siblingLinkTarget(host: HostFiles, name: string, place: string): string | undefined {
+function findSiblingLinkTarget(host: HostFiles, name: string, place: string): string | undefined {
   const folder = resolveHostPath(host, path.posix.dirname(name)).here;
   const isLink = place !== path.join(folder, path.posix.basename(name));
   return isLink && path.dirname(place) === folder ? path.basename(place) : undefined;

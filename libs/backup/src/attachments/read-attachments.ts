@@ -32,8 +32,8 @@ export async function readAttachedFiles(
   { note, warn }: Observer,
 ): Promise<AttachmentFile[]> {
   const namedFiles = readNamedFiles(attach);
-  for (const each of namedFiles) {
-    const warning = suspiciousAttachmentWarning(each);
+  for (const namedFile of namedFiles) {
+    const warning = suspiciousAttachmentWarning(namedFile);
     if (warning !== undefined) warn?.(warning);
   }
   for (const { name, encrypted, mode = 0o600, wholePath, linkTo } of encryptedAttachments) {
@@ -43,15 +43,15 @@ export async function readAttachedFiles(
   }
   if (attachPreset === undefined) return namedFiles;
   const { readPresetFiles } = await import('./preset-files.ts');
-  const { files, missing, warnings } = await readPresetFiles(attachPreset, attachRoot);
+  const { files, missing: missingFiles, warnings } = await readPresetFiles(attachPreset, attachRoot);
   for (const warning of warnings) warn?.(warning);
   note?.(`files attached by the ${attachPreset} preset: ${files.length}`);
-  if (missing.length > 0) note?.(`this host does not have ${missing.join(', ')}`);
+  if (missingFiles.length > 0) note?.(`this host does not have ${missingFiles.join(', ')}`);
   const duplicate = namedFiles.find(({ name }) => files.some((file) => file.name === name));
   if (duplicate !== undefined) throw badAttachmentError(`two attachments are called ${duplicate.name}`);
-  const all = [...namedFiles, ...files];
-  requireWithinSizeLimit(all.map(({ name, bytes }) => ({ name, size: bytes.length })));
-  return all;
+  const allFiles = [...namedFiles, ...files];
+  requireWithinSizeLimit(allFiles.map(({ name, bytes }) => ({ name, size: bytes.length })));
+  return allFiles;
 }
 
 /**

@@ -24,7 +24,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type AttachOptions, readAttachedFiles } from '../attachments/read-attachments.ts';
-import { unverifiedVerdict } from '../3-prove/compare-hashes.ts';
+import { buildUnverifiedVerdict } from '../3-prove/compare-hashes.ts';
 import { createLocalSink } from '../4-store/chunk-sink.ts';
 import { type Intake, StreamIntake } from '../1-take/stream-intake.ts';
 import { renewKeyFileCopies, readParent } from '../4-store/parent-snapshot.ts';
@@ -102,25 +102,25 @@ export async function importSnapshot(
   };
   const startedAt = now();
   const cluster = abortableCluster(clusterByName(store, ring, options.cluster), signal);
-  const attached = await readAttachedFiles(options, { note, warn });
+  const attachedFiles = await readAttachedFiles(options, { note, warn });
   const threads = createBackupThreads();
-  let packed: PackedFile | undefined;
+  let packedFile: PackedFile | undefined;
   let intake: Intake | undefined;
   try {
     const input = options.input && signal ? addAbortSignal(signal, options.input) : options.input;
-    packed = await openPackedFile(file, { input, attached });
-    const snapshotTime = determineSnapshotTime({ ...packed, given: options.time, now: startedAt });
+    packedFile = await openPackedFile(file, { input, attached: attachedFiles });
+    const snapshotTime = determineSnapshotTime({ ...packedFile, given: options.time, now: startedAt });
     await requireSaneClock(cluster.store.storage, now);
-    intake = await ingestFile(packed, options, threads, ring.idKey(cluster.id, ring.epoch));
+    intake = await ingestFile(packedFile, options, threads, ring.idKey(cluster.id, ring.epoch));
     const doubt = describeChecksumMismatch(intake, file);
     if (doubt !== undefined && options.skipHashCheck !== true) throw digestMismatchError(doubt);
     requireReadableByEtcd(intake, file);
-    const { attachments: fromArchive, leftOut } = packed.others;
+    const { attachments: fromArchive, leftOut } = packedFile.others;
     const names = fromArchive.map(({ name }) => name);
     if (leftOut.length > 0)
       warn(`keep ${file}, because these files in it are not stored: ${formatNames(leftOut)}`);
-    const present = findAlreadyImported?.(intake.sha256, names);
-    if (present !== undefined) return { present };
+    const existingImport = findAlreadyImported?.(intake.sha256, names);
+    if (existingImport !== undefined) return { present: existingImport };
     if (names.length > 0) note?.(`attaching the other files of ${file}: ${formatNames(names)}`);
     if (doubt !== undefined)
       warn(`${doubt}. It is stored, but never counts as the latest snapshot: restore it by its id`);
@@ -152,12 +152,14 @@ export async function importSnapshot(
         labels: options.labels ?? {},
       },
       prove: () =>
-        Promise.resolve(unverifiedVerdict('it was imported from a file, so no cluster could verify it', [])),
+        Promise.resolve(
+          buildUnverifiedVerdict('it was imported from a file, so no cluster could verify it', []),
+        ),
       opaqueVerdict: (reason) =>
-        unverifiedVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
+        buildUnverifiedVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
       isNewCluster: options.isNewCluster,
       warnings,
-      attachments: [...attached, ...fromArchive],
+      attachments: [...attachedFiles, ...fromArchive],
       parent,
       spoolFolder: options.spoolFolder,
       startedAt,
@@ -169,13 +171,13 @@ export async function importSnapshot(
       isNew: true,
     });
     await keyFileRenewal;
-    return { summary, madeAt: snapshotTime, packing: packed.packing };
+    return { summary, madeAt: snapshotTime, packing: packedFile.packing };
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {
     await threads.close();
     await intake?.close();
-    await packed?.close();
+    await packedFile?.close();
   }
 }
 
@@ -190,20 +192,20 @@ async function ingestFile(
   let intake: StreamIntake | undefined;
   try {
     const { head } = await consumeFirstBytes(parts, HEAD_BYTES);
-    const minimumBytes = minimumDatabaseSize(head, file);
+    const minimumBytes = computeMinimumDatabaseSize(head, file);
     // Fail before reading gigabytes. For a compressed file, the size is known only at the end.
     if (size !== undefined) requireNotTruncated(size, minimumBytes, file, skipHashCheck);
-    const expected = size ?? minimumBytes + TRAILER_BYTES;
-    intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected });
+    const expectedBytes = size ?? minimumBytes + TRAILER_BYTES;
+    intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: expectedBytes });
     const progress = throttleProgress(observer);
     let bytes = 0;
-    for (let part: Uint8Array | undefined = head; part !== undefined; part = await nextPart(parts)) {
+    for (let part: Uint8Array | undefined = head; part !== undefined; part = await readNextPart(parts)) {
       signal?.throwIfAborted();
       bytes += part.length;
       if ((packing !== 'none' || size === undefined) && bytes > minimumBytes + MAX_EXCESS_BYTES)
         throw tooLargeError(file, minimumBytes);
       await intake.write(part);
-      progress({ stage: 'stream', bytes, expected: Math.max(bytes, expected) });
+      progress({ stage: 'stream', bytes, expected: Math.max(bytes, expectedBytes) });
     }
     requireNotTruncated(bytes, minimumBytes, file, skipHashCheck);
     return await unlessAborted(intake.finish(sizeImpliesTrailer(bytes)), signal);
@@ -217,13 +219,15 @@ async function ingestFile(
   }
 }
 
-async function nextPart(parts: AsyncGenerator<Uint8Array, void, undefined>): Promise<Uint8Array | undefined> {
+async function readNextPart(
+  parts: AsyncGenerator<Uint8Array, void, undefined>,
+): Promise<Uint8Array | undefined> {
   const step = await parts.next();
   return step.done === true ? undefined : step.value;
 }
 
 /** @returns the minimum size of the database according to its meta pages */
-function minimumDatabaseSize(head: Uint8Array, file: string): number {
+function computeMinimumDatabaseSize(head: Uint8Array, file: string): number {
   const inspection = inspectDatabaseHead(head);
   switch (inspection.is) {
     case 'database':

@@ -77,10 +77,10 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
   foundFiles.sort((a, b) => +a.madeAt.time - +b.madeAt.time);
 
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
-  const stored = snapshots.map(({ summary }) => summary);
+  const storedSummaries = snapshots.map(({ summary }) => summary);
   // A snapshot that lacks the other files of an archive does not count, because the user may delete the archive next.
   const findAlreadyImported = (sha256: string, names: readonly string[]): string | undefined =>
-    stored.findLast(
+    storedSummaries.findLast(
       ({ stream, attachments }) =>
         stream.sha256 === sha256 && names.every((name) => attachments.some((each) => each.name === name)),
     )?.id;
@@ -88,15 +88,17 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     signal?.throwIfAborted();
     onFile?.(file, { at: index + 1, of: foundFiles.length });
     try {
-      const present = digest === undefined ? undefined : findAlreadyImported(digest, []);
+      const existingImport = digest === undefined ? undefined : findAlreadyImported(digest, []);
       const result =
-        present === undefined ? await importSnapshot({ ...options, file }, findAlreadyImported) : { present };
+        existingImport === undefined
+          ? await importSnapshot({ ...options, file }, findAlreadyImported)
+          : { present: existingImport };
       if ('present' in result) {
         recordOutcome({ file, state: 'present', snapshot: result.present });
         continue;
       }
       const { summary } = result;
-      stored.push(summary);
+      storedSummaries.push(summary);
       recordOutcome({ file, state: 'imported', summary, madeAt });
     } catch (error) {
       signal?.throwIfAborted();
@@ -132,17 +134,17 @@ interface FolderListing {
 
 /** @throws NodeJS.ErrnoException when the folder itself cannot be read */
 async function listFiles(folder: string): Promise<FolderListing> {
-  const closed: { folder: string; cause: unknown }[] = [];
+  const unreadableFolders: { folder: string; cause: unknown }[] = [];
   const entries = await readdir(folder, { withFileTypes: true });
-  for (let at = 0; at < entries.length; at++) {
-    const { name, parentPath } = entries[at]!;
+  for (let index = 0; index < entries.length; index++) {
+    const { name, parentPath } = entries[index]!;
     // `lost+found` is at the root of a file system and readable only by root.
-    if (!entries[at]!.isDirectory() || name === 'lost+found') continue;
+    if (!entries[index]!.isDirectory() || name === 'lost+found') continue;
     const childPath = path.join(parentPath, name);
     try {
       for (const entry of await readdir(childPath, { withFileTypes: true })) entries.push(entry);
     } catch (cause) {
-      closed.push({ folder: childPath, cause });
+      unreadableFolders.push({ folder: childPath, cause });
     }
   }
   const files = new Map<string, string>();
@@ -153,7 +155,7 @@ async function listFiles(folder: string): Promise<FolderListing> {
     if (realPath === undefined || files.has(realPath) || !(await stat(realPath)).isFile()) continue;
     files.set(realPath, file);
   }
-  return { files: [...files.values()].sort(), closed };
+  return { files: [...files.values()].sort(), closed: unreadableFolders };
 }
 
 /** A file that begins like a database. */
@@ -169,14 +171,18 @@ interface FoundFile {
  * @throws SnapshotOperationError if it is not a database or its time is unknown
  */
 async function inspectFile(file: string, now: Date): Promise<FoundFile> {
-  const packed = await openPackedFile(file);
+  const packedFile = await openPackedFile(file);
   try {
-    const head = await readFirstBytesAndClose(packed.parts(), HEAD_BYTES);
+    const head = await readFirstBytesAndClose(packedFile.parts(), HEAD_BYTES);
     const inspection = inspectDatabaseHead(head);
     if (inspection.is === 'something-else') throw notADatabaseError(file, head, inspection.reason);
-    return { file, madeAt: determineSnapshotTime({ ...packed, now }), digest: await readTrailer(packed) };
+    return {
+      file,
+      madeAt: determineSnapshotTime({ ...packedFile, now }),
+      digest: await readTrailer(packedFile),
+    };
   } finally {
-    await packed.close();
+    await packedFile.close();
   }
 }
 

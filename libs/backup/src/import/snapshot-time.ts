@@ -38,7 +38,7 @@ const EARLIEST_SNAPSHOT_TIME = new Date('2014-01-01');
  */
 export function determineSnapshotTime({ file, given, entry, kept, modified, now }: TimeClues): SnapshotTime {
   if (given !== undefined) return { time: given, from: 'option', how: 'as given with --time' };
-  const latest = now.getTime() + MAX_CLOCK_SKEW_MS;
+  const latestAllowedMs = now.getTime() + MAX_CLOCK_SKEW_MS;
   const names = [
     { name: path.basename(file), whose: 'its name' },
     { name: entry === undefined ? '' : path.posix.basename(entry), whose: 'its name in the archive' },
@@ -48,14 +48,14 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
       whose: 'the name of its folder',
     },
   ];
-  for (const [at, { name, whose }] of names.entries()) {
-    const pastTimes = findTimesInName(name).filter(({ time }) => time.getTime() <= latest);
+  for (const [index, { name, whose }] of names.entries()) {
+    const pastTimes = findTimesInName(name).filter(({ time }) => time.getTime() <= latestAllowedMs);
     // Folder names contain many kinds of numbers, so a date counts only together with a time of day.
-    const times = at === 2 ? pastTimes.filter(({ isDay }) => !isDay) : pastTimes;
+    const times = index === 2 ? pastTimes.filter(({ isDay }) => !isDay) : pastTimes;
     if (times.length > 0)
       return resolveTimeInFileName(chooseTimeInFileName(times, modified, file), whose, modified, now);
   }
-  if (kept !== undefined && kept >= EARLIEST_SNAPSHOT_TIME && kept.getTime() <= latest) {
+  if (kept !== undefined && kept >= EARLIEST_SNAPSHOT_TIME && kept.getTime() <= latestAllowedMs) {
     return { time: pickEarlierDate(kept, now), from: 'archive', how: 'as recorded in the archive' };
   }
   if (modified === undefined) {
@@ -64,7 +64,7 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
       advice: 'Use --time to give the time when it was taken.',
     });
   }
-  if (modified.getTime() > latest) {
+  if (modified.getTime() > latestAllowedMs) {
     throw new SnapshotOperationError(
       'import.no-time',
       `The modification time of ${file} is in the future (${modified.toISOString()}).`,
@@ -105,10 +105,10 @@ function chooseTimeInFileName(
 ): NamedTime {
   const [firstTime, ...otherTimes] = times;
   if (otherTimes.length === 0) return firstTime!;
-  const [matchingTime, ...others] = times.filter(
+  const [matchingTime, ...otherMatches] = times.filter(
     (each) => modified !== undefined && matchesModificationTime(each, modified),
   );
-  if (matchingTime !== undefined && others.length === 0) return matchingTime;
+  if (matchingTime !== undefined && otherMatches.length === 0) return matchingTime;
   const texts = times.map(({ time }) => time.toISOString().replace('.000Z', 'Z'));
   throw new SnapshotOperationError(
     'import.no-time',
@@ -125,8 +125,8 @@ function chooseTimeInFileName(
  */
 function matchesModificationTime({ time, hasZone, isDay }: NamedTime, modified: Date): boolean {
   const slack = hasZone ? 0 : 14 * HOUR_MS;
-  const into = modified.getTime() - time.getTime();
-  return into >= -slack && into <= slack + (isDay ? 24 : 1) * HOUR_MS;
+  const offsetMs = modified.getTime() - time.getTime();
+  return offsetMs >= -slack && offsetMs <= slack + (isDay ? 24 : 1) * HOUR_MS;
 }
 
 function pickEarlierDate(a: Date, b: Date): Date {
@@ -190,16 +190,16 @@ type Groups = Readonly<Record<string, string | undefined>>;
 export function findTimesInName(name: string): readonly NamedTime[] {
   for (const pattern of TIME_IS_LAST) {
     const seconds = pattern.exec(name)?.groups?.['seconds'];
-    if (seconds !== undefined) return [fromEpoch(seconds, Number(seconds) * 1000)];
+    if (seconds !== undefined) return [toEpochNamedTime(seconds, Number(seconds) * 1000)];
   }
   const namedTimes: NamedTime[] = [];
   // Remove each match, so that a later pattern cannot match the same digits.
-  let rest = name;
+  let remainingName = name;
   const extractTimes = (
     pattern: RegExp,
     toTimes: (match: Groups, text: string) => readonly NamedTime[],
   ): void => {
-    rest = rest.replace(pattern, (text, ...more) => {
+    remainingName = remainingName.replace(pattern, (text, ...more) => {
       const times = toTimes(more.at(-1) as Groups, text);
       namedTimes.push(...times);
       return times.length > 0 ? '/' : text;
@@ -211,7 +211,9 @@ export function findTimesInName(name: string): readonly NamedTime[] {
     ...parseDate(text, year!, second!, first!),
     ...(first === second ? [] : parseDate(text, year!, first!, second!)),
   ]);
-  extractTimes(EPOCH, ({ seconds, ms }, text) => [fromEpoch(text, Number(seconds) * 1000 + Number(ms ?? 0))]);
+  extractTimes(EPOCH, ({ seconds, ms }, text) => [
+    toEpochNamedTime(text, Number(seconds) * 1000 + Number(ms ?? 0)),
+  ]);
   return removeDuplicates(namedTimes);
 }
 
@@ -228,7 +230,7 @@ function parseDate(text: string, year: string, month: string, day: string): Name
   return isValidDate(date) ? [{ time: new Date(date), text, hasZone: false, isDay: true }] : [];
 }
 
-function fromEpoch(text: string, ms: number): NamedTime {
+function toEpochNamedTime(text: string, ms: number): NamedTime {
   return { time: new Date(ms), text, hasZone: true, isDay: false };
 }
 
@@ -242,10 +244,10 @@ function isValidDate(date: string): boolean {
 function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
   const exactTimes = times.filter(({ isDay }) => !isDay);
   const isWithinDay = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
-    const into = time.getTime() - day.time.getTime();
+    const offsetMs = time.getTime() - day.time.getTime();
     // The date may be in any time zone.
     const slack = hasZone ? 14 * HOUR_MS : 0;
-    return into >= -slack && into < 24 * HOUR_MS + slack;
+    return offsetMs >= -slack && offsetMs < 24 * HOUR_MS + slack;
   };
   const keptTimes = times.filter(
     (each) => !each.isDay || !exactTimes.some((exactTime) => isWithinDay(each, exactTime)),

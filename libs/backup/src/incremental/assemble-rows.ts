@@ -2,7 +2,7 @@ import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd
 import { type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
 import { HASH, LENGTH, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-kloset/mvcc';
 import { startsWith } from '@etcd-kloset/snapshot-io';
-import { keyAt, listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
+import { getKeyAtIndex, listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
 import { UnknownOrder } from './fallback-errors.ts';
 import { type SubRevisionLookup } from './sub-revisions.ts';
 import {
@@ -79,62 +79,63 @@ export interface AssembleRowsOptions {
  * @throws FullSnapshotNeeded; EtcdError, including `etcd.compacted` if etcd compacted a revision that was being read
  */
 export async function assembleRows(options: AssembleRowsOptions): Promise<AssembledRows> {
-  const { client, parent, reached, spooled, loadTable, signal } = options;
+  const { client, parent, reached: reachedRevision, spooled: spooledRows, loadTable, signal } = options;
   // If etcd compacted at exactly the parent's last revision, no hash covers that row any more.
-  const before = Math.max(1, parent.revision - 1);
-  const oldest = await client.oldestRevision(before, reached);
-  const keepsParentRows = oldest === before;
-  const since = Math.max(oldest, parent.revision);
-  const listedAt = keepsParentRows ? since : Math.min(since + 1, reached);
+  const precedingRevision = Math.max(1, parent.revision - 1);
+  const oldestRevision = await client.oldestRevision(precedingRevision, reachedRevision);
+  const keepsParentRows = oldestRevision === precedingRevision;
+  const startRevision = Math.max(oldestRevision, parent.revision);
+  const listedAt = keepsParentRows ? startRevision : Math.min(startRevision + 1, reachedRevision);
 
-  const { written, living, listed, keptOfKubernetes } = await watchWritesAndListKeys(
-    options,
-    since,
-    listedAt,
-  );
-  spooled.flush();
+  const {
+    written,
+    living: liveKeys,
+    listed: listedRows,
+    keptOfKubernetes,
+  } = await watchWritesAndListKeys(options, startRevision, listedAt);
+  spooledRows.flush();
   // A member serves no listings while it computes a hash, so request this one now, while the tables are being
   // read.
-  const beginning = keepsParentRows || listedAt === reached ? undefined : options.hashAt(listedAt);
+  const initialHash = keepsParentRows || listedAt === reachedRevision ? undefined : options.hashAt(listedAt);
   // It is awaited later, unless an earlier step fails.
-  beginning?.catch(() => undefined);
+  initialHash?.catch(() => undefined);
 
-  const first = spooled.log.count;
+  const initialRowCount = spooledRows.log.count;
   const keptRows = await matchParentRows(
     parent,
-    living.sorted(),
+    liveKeys.sorted(),
     keepsParentRows,
-    spooled.log,
+    spooledRows.log,
     loadTable,
     signal,
   );
   if (keptRows.mixed.size > 0)
-    await resolveMixedTransactions(options, keptRows, first, { revision: listedAt, written });
+    await resolveMixedTransactions(options, keptRows, initialRowCount, { revision: listedAt, written });
 
-  const [rows, added] = [new RowRuns(spooled.log), new RowRuns(spooled.log)];
-  const newest = new Positions(keptRows.states.length + first);
+  const [rows, addedRows] = [new RowRuns(spooledRows.log), new RowRuns(spooledRows.log)];
+  const newestPositions = new Positions(keptRows.states.length + initialRowCount);
   const addRow = (place: number, isNewest: boolean): void => {
-    if (isNewest) newest.addRow(rows.count);
+    if (isNewest) newestPositions.addRow(rows.count);
     rows.add(place, 1);
-    if (place < first) added.add(place, 1);
+    if (place < initialRowCount) addedRows.add(place, 1);
   };
   keptRows.states.forEach((state, row) => {
-    if (state !== GONE) addRow(first + row, state === NEWEST);
+    if (state !== GONE) addRow(initialRowCount + row, state === NEWEST);
   });
-  for (const { place, key } of listed) addRow(place, !written.keys.has(key));
-  const last = new Set(written.keys.values());
-  for (const place of written.places) addRow(place, last.has(place));
+  for (const { place: rowIndex, key } of listedRows) addRow(rowIndex, !written.keys.has(key));
+  const lastWriteRows = new Set(written.keys.values());
+  for (const rowIndex of written.places) addRow(rowIndex, lastWriteRows.has(rowIndex));
   return {
     rows,
-    newest,
-    added,
+    newest: newestPositions,
+    added: addedRows,
     keepsParentRows,
     keptOfKubernetes,
-    beginning,
+    beginning: initialHash,
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
-    revision: reached === 1 ? parent.revision : reached,
+    revision: reachedRevision === 1 ? parent.revision : reachedRevision,
     compactRevision: keepsParentRows ? parent.compactRevision : listedAt,
-    compacted: keepsParentRows ? parent.compacted : since,
+    compacted: keepsParentRows ? parent.compacted : startRevision,
   };
 }
 
@@ -164,16 +165,25 @@ async function watchWritesAndListKeys(
   since: number,
   listedAt: number,
 ): Promise<Listed & { readonly written: Written }> {
-  const { client, reached, spooled, maxBytes } = options;
-  const failed = new AbortController();
-  const signal = AbortSignal.any([failed.signal, ...(options.signal === undefined ? [] : [options.signal])]);
-  const pendingWrites = watchWrites(client, { after: since, to: reached }, spooled, maxBytes, signal);
+  const { client, reached: reachedRevision, spooled: spooledRows, maxBytes } = options;
+  const failureController = new AbortController();
+  const signal = AbortSignal.any([
+    failureController.signal,
+    ...(options.signal === undefined ? [] : [options.signal]),
+  ]);
+  const pendingWrites = watchWrites(
+    client,
+    { after: since, to: reachedRevision },
+    spooledRows,
+    maxBytes,
+    signal,
+  );
   const listing = listKeys({ ...options, signal }, since, listedAt, pendingWrites);
   // Wait for both, so that neither writes to the spool after this function has returned.
   await Promise.all(
-    [pendingWrites, listing].map((each) => each.catch((error: unknown) => failed.abort(error))),
+    [pendingWrites, listing].map((each) => each.catch((error: unknown) => failureController.abort(error))),
   );
-  failed.signal.throwIfAborted();
+  failureController.signal.throwIfAborted();
   return { ...(await listing), written: await pendingWrites };
 }
 
@@ -189,45 +199,48 @@ async function listKeys(
   const liveRevisions = new LiveKeyRevisions();
   const prefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
   let keptOfKubernetes = 0;
-  const waiting: KeyPage[] = [];
+  const pendingPages: KeyPage[] = [];
   const processBufferedPages = ({ keys }: Written): void => {
-    for (const { bytes, count, places, revisions } of waiting.splice(0)) {
+    for (const { bytes, count, places: offsets, revisions } of pendingPages.splice(0)) {
       for (let i = 0; i < count; i++) {
         if (revisions[i]! > parent.revision) continue;
-        const [start, end] = [places[i * 2]!, places[i * 2 + 1]!];
+        const [start, end] = [offsets[i * 2]!, offsets[i * 2 + 1]!];
         liveRevisions.add(revisions[i]!, keys.has(bytes, start, end));
         if (prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) keptOfKubernetes++;
       }
     }
   };
-  const listed: ListedRow[] = [];
+  const listedRows: ListedRow[] = [];
   for await (const page of listLiveKeys(client, listedAt, parent.rowBytes, signal)) {
-    if (waiting.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await pendingWrites);
-    const later: Uint8Array[] = [];
+    if (pendingPages.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await pendingWrites);
+    const deferredKeys: Uint8Array[] = [];
     // Keys written after `since` come from the watch.
     for (let i = 0; i < page.count; i++)
-      if (page.revisions[i]! > parent.revision && page.revisions[i]! <= since) later.push(keyAt(page, i));
-    for await (const keys of client.readIndividualKeys(later, BigInt(listedAt))) {
-      for (const stored of keys) {
-        const sub = placeOf(stored);
-        const { key, value } = encodeKeyAsRow(stored, sub);
-        listed.push({
-          main: Number(stored.modRevision),
-          sub,
+      if (page.revisions[i]! > parent.revision && page.revisions[i]! <= since)
+        deferredKeys.push(getKeyAtIndex(page, i));
+    for await (const keys of client.readIndividualKeys(deferredKeys, BigInt(listedAt))) {
+      for (const storedKey of keys) {
+        const subRevision = placeOf(storedKey);
+        const { key, value } = encodeKeyAsRow(storedKey, subRevision);
+        listedRows.push({
+          main: Number(storedKey.modRevision),
+          sub: subRevision,
           place: spooled.add(key, value),
-          key: Buffer.from(stored.key),
+          key: Buffer.from(storedKey.key),
         });
       }
       if (spooled.bytes > maxBytes) throw tooManyChangesError();
     }
   }
   processBufferedPages(await pendingWrites);
-  listed.sort((a, b) => a.main - b.main || a.sub - b.sub);
-  if (listed.some(({ main, sub }, i) => main === listed[i - 1]?.main && sub === listed[i - 1]!.sub))
+  listedRows.sort((a, b) => a.main - b.main || a.sub - b.sub);
+  if (
+    listedRows.some(({ main, sub }, i) => main === listedRows[i - 1]?.main && sub === listedRows[i - 1]!.sub)
+  )
     throw new UnknownOrder(
       'several keys were written in one transaction, and their order was lost in a compaction',
     );
-  return { living: liveRevisions, keptOfKubernetes, listed };
+  return { living: liveRevisions, keptOfKubernetes, listed: listedRows };
 }
 
 class Positions implements PositionSet {
@@ -259,19 +272,19 @@ async function resolveMixedTransactions(
   first: number,
   { revision, written }: { readonly revision: number; readonly written: Written },
 ): Promise<void> {
-  let read = 0;
+  let readCount = 0;
   for await (const page of listLiveKeys(client, revision, parent.rowBytes, signal)) {
     const ambiguousKeys = Array.from({ length: page.count }, (_, i) => i)
       .filter((i) => mixed.has(page.revisions[i]!))
-      .map((i) => keyAt(page, i));
+      .map((i) => getKeyAtIndex(page, i));
     for await (const keys of client.readIndividualKeys(ambiguousKeys, BigInt(revision))) {
       for (const key of keys) {
-        read += key.value.length;
+        readCount += key.value.length;
         const row = findRowByHash(spooled, mixed.get(Number(key.modRevision))!, key);
         if (row === undefined) throw unknownKeysError(parent.id);
         states[row - first] = written.keys.has(key.key) ? SUPERSEDED : NEWEST;
       }
-      if (read > maxBytes) throw tooManyChangesError();
+      if (readCount > maxBytes) throw tooManyChangesError();
     }
   }
 }
@@ -285,9 +298,10 @@ function findRowByHash(
   const { u32, bytes } = log.read(from, count);
   for (let i = 0; i < count; i++) {
     const row = encodeKeyAsRow(key, u32[i * ROW_U32 + SUB]!);
-    const at = (i * ROW_U32 + HASH) * 4;
+    const hashOffset = (i * ROW_U32 + HASH) * 4;
     if (u32[i * ROW_U32 + LENGTH] !== row.key.length + row.value.length) continue;
-    if (hashOf(Buffer.concat([row.key, row.value])).equals(bytes.subarray(at, at + 16))) return from + i;
+    if (hashOf(Buffer.concat([row.key, row.value])).equals(bytes.subarray(hashOffset, hashOffset + 16)))
+      return from + i;
   }
   return undefined;
 }

@@ -21,40 +21,48 @@ export async function storeChangesAndDraftRecord(
   changes: ReadChanges,
 ): Promise<MadeDraft> {
   const { cluster, read } = options;
-  const { parent, rows, spooled, revision, compactRevision, verdict } = changes;
-  const { basis, map, summary: before } = parent;
-  const chosen = { ...selectReusableParentChunks(read, 'rows', createWarnCallback(options)), read };
-  const rebuilt = rebuildBuckets({ basis, buckets: before.buckets }, compactRevision, changes.leases);
+  const { parent, rows, spooled: spooledRows, revision, compactRevision, verdict } = changes;
+  const { basis, map, summary: parentSummary } = parent;
+  const reusableParent = { ...selectReusableParentChunks(read, 'rows', createWarnCallback(options)), read };
+  const rebuiltBuckets = rebuildBuckets(
+    { basis, buckets: parentSummary.buckets },
+    compactRevision,
+    changes.leases,
+  );
   const reusedRowCount = rows.count - changes.added.count;
-  const storing = storeAddedRows(
-    { ...options, intake: spooled },
+  const storePromise = storeAddedRows(
+    { ...options, intake: spooledRows },
     { rows, known: reusedRowCount },
     { chunks: parent.chunks, tables: map.tables },
   );
-  const [stored, bucketChunk] = await Promise.all([
-    timeStage(options, 'store', storing),
-    storeBuckets(cluster, rebuilt),
+  const [storedRows, bucketChunk] = await Promise.all([
+    timeStage(options, 'store', storePromise),
+    storeBuckets(cluster, rebuiltBuckets),
   ]);
-  const bytes = totalRowBytes(rows);
+  const bytes = sumRowBytes(rows);
   const key = { rows: rows.count, bytes, crc: new StatusHash().addRows(rows).value() };
-  const { buckets, statusHash } = summarizeBuckets({ basis, buckets: before.buckets }, rebuilt, key);
+  const { buckets, statusHash } = summarizeBuckets(
+    { basis, buckets: parentSummary.buckets },
+    rebuiltBuckets,
+    key,
+  );
   const intake = { size: changes.databaseBytes, sha256: '', trailer: undefined };
-  const draft = await draftRecord({ ...options, intake }, chosen, stored, {
+  const draft = await draftRecord({ ...options, intake }, reusableParent, storedRows, {
     encoding: 'rows',
     revision,
     compactRevision,
-    pageSize: before.pageSize,
+    pageSize: parentSummary.pageSize,
     total: rows.count,
     buckets,
     statusHash,
     kubernetes: mergeKubernetesFindings(
-      before.kubernetes,
-      spooled.summarizeKubernetesObjects(changes.added),
+      parentSummary.kubernetes,
+      spooledRows.summarizeKubernetesObjects(changes.added),
       changes,
     ),
     bucketChunks: [bucketChunk],
     keptBucketChunks: map.bucketChunks.slice(0, -1),
-    basis: { ...basis, full: basis.full ?? before.id },
+    basis: { ...basis, full: basis.full ?? parentSummary.id },
     verdict,
     opaqueReason: undefined,
     sequence: rows,
@@ -65,11 +73,11 @@ export async function storeChangesAndDraftRecord(
       ...draft,
       summary: { ...summary, bytes: { ...summary.bytes, stream: changes.receivedBytes } },
     },
-    loadTable: stored.loadTable,
+    loadTable: storedRows.loadTable,
   };
 }
 
-function totalRowBytes(rows: RowSequence): number {
+function sumRowBytes(rows: RowSequence): number {
   let bytes = 0;
   for (const { u32, count } of rows.batches())
     for (let i = 0; i < count; i++) bytes += u32[i * ROW_U32 + LENGTH]!;
@@ -90,18 +98,21 @@ function mergeKubernetesFindings(
 ): KubernetesFindings | undefined {
   const keys = (keepsParentRows ? (before?.keys ?? 0) : keptOfKubernetes) + (added?.keys ?? 0);
   if (keys === 0) return undefined;
-  const encryptionKeyId = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
-  const encrypted = new Map(
-    before?.encrypted.map((each) => [encryptionKeyId(each), keepsParentRows ? each : { ...each, values: 0 }]),
+  const buildEncryptionKeyId = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
+  const encryptionKeysById = new Map(
+    before?.encrypted.map((each) => [
+      buildEncryptionKeyId(each),
+      keepsParentRows ? each : { ...each, values: 0 },
+    ]),
   );
-  for (const each of added?.encrypted ?? []) {
-    const knownEntry = encrypted.get(encryptionKeyId(each));
-    encrypted.set(encryptionKeyId(each), {
-      ...each,
-      resources: [...new Set([...(knownEntry?.resources ?? []), ...each.resources])],
-      values: knownEntry?.values === 0 ? 0 : (knownEntry?.values ?? 0) + each.values,
+  for (const encryptionKey of added?.encrypted ?? []) {
+    const knownEntry = encryptionKeysById.get(buildEncryptionKeyId(encryptionKey));
+    encryptionKeysById.set(buildEncryptionKeyId(encryptionKey), {
+      ...encryptionKey,
+      resources: [...new Set([...(knownEntry?.resources ?? []), ...encryptionKey.resources])],
+      values: knownEntry?.values === 0 ? 0 : (knownEntry?.values ?? 0) + encryptionKey.values,
     });
   }
   const prefixes = new Set([...(before?.prefixes ?? []), ...(added?.prefixes ?? [])]);
-  return { keys, prefixes: [...prefixes].sort(), encrypted: [...encrypted.values()] };
+  return { keys, prefixes: [...prefixes].sort(), encrypted: [...encryptionKeysById.values()] };
 }

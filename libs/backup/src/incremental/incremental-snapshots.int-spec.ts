@@ -3,7 +3,7 @@ import {
   checkStore,
   chunkName,
   clusterByName,
-  ownerRing,
+  createOwnerRing,
   readSnapshot,
   rotateKeys,
   type SnapshotSummary,
@@ -11,7 +11,12 @@ import {
 import { describeWith, EtcdCluster, type EtcdClient, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
 import { followCluster } from '@etcd-kloset/change-log';
 import { WorkerThreads } from '@etcd-kloset/snapshot-io';
-import { deriveSnapshotAtRevision, openSnapshot, restoreToFile, storedLeases } from '@etcd-kloset/restore';
+import {
+  deriveSnapshotAtRevision,
+  openSnapshot,
+  restoreToFile,
+  readStoredLeases,
+} from '@etcd-kloset/restore';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { decodeDraft, encodeDraft } from '../5-commit/draft-codec.ts';
@@ -89,7 +94,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     await client.compact(after, true);
     const live = await client.hashKV();
     const opened = await openSnapshot(test.cluster.store, test.ring, same.id);
-    expect((await storedLeases(opened)).get(lease)).toBe(1234);
+    expect((await readStoredLeases(opened)).get(lease)).toBe(1234);
     const file = path.join(test.folder, 'restored.db');
     expect(await restoreToFile(opened, file)).toMatchObject({ statusHash: same.statusHash });
     const restored = await RestoredEtcd.fromFile(tools, file);
@@ -282,7 +287,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
   // This test must be last, because it changes the store's keys.
   it('falls back to a full snapshot after a key rotation', async () => {
     await backUpFull();
-    const ring = ownerRing(await rotateKeys(test.cluster.store, test.bundle));
+    const ring = createOwnerRing(await rotateKeys(test.cluster.store, test.bundle));
     await expectFull(/^taking .*: the keys were rotated since/, { ring });
   });
 });

@@ -1,5 +1,5 @@
 import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd';
-import { keyValueSize, REVISION_KEY_SIZE, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
+import { computeKeyValueSize, REVISION_KEY_SIZE, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
 
 /**
  * A member counts all keys of the range for every response, whatever the limit, so a few large pages are
@@ -27,16 +27,18 @@ export async function* listLiveKeys(
     page.catch(() => undefined);
     return page;
   };
-  for (let next: Promise<KeyPage> | undefined = requestPageFrom(NO_END); next !== undefined;) {
+  for (let nextPage: Promise<KeyPage> | undefined = requestPageFrom(NO_END); nextPage !== undefined;) {
     signal?.throwIfAborted();
-    const page: KeyPage = await next;
-    next = page.more ? requestPageFrom(Buffer.concat([keyAt(page, page.count - 1), NO_END])) : undefined;
+    const page: KeyPage = await nextPage;
+    nextPage = page.more
+      ? requestPageFrom(Buffer.concat([getKeyAtIndex(page, page.count - 1), NO_END]))
+      : undefined;
     yield page;
   }
 }
 
 /** Returns a key of the page, without copying. */
-export function keyAt({ bytes, places }: KeyPage, i: number): Uint8Array {
+export function getKeyAtIndex({ bytes, places }: KeyPage, i: number): Uint8Array {
   return bytes.subarray(places[i * 2], places[i * 2 + 1]);
 }
 
@@ -53,7 +55,7 @@ export function encodeKeyAsRow(
   };
   const revision = Buffer.alloc(REVISION_KEY_SIZE);
   writeRevisionKey(revision, 0, numbers.modRevision, sub, false);
-  const written = Buffer.alloc(keyValueSize(numbers, key.length, value.length));
-  writeKeyValue(written, 0, key, numbers, value);
-  return { key: revision, value: written };
+  const rowValue = Buffer.alloc(computeKeyValueSize(numbers, key.length, value.length));
+  writeKeyValue(rowValue, 0, key, numbers, value);
+  return { key: revision, value: rowValue };
 }

@@ -26,9 +26,9 @@ export class LiveKeyRevisions {
 
   add(main: number, isWrittenAgain: boolean): void {
     if (this.#count === this.#entries.length) {
-      const grown = new Float64Array(this.#count * 2);
-      grown.set(this.#entries);
-      this.#entries = grown;
+      const grownArray = new Float64Array(this.#count * 2);
+      grownArray.set(this.#entries);
+      this.#entries = grownArray;
     }
     this.#entries[this.#count++] = main * 2 + (isWrittenAgain ? 1 : 0);
   }
@@ -83,28 +83,33 @@ export async function matchParentRows(
   signal: AbortSignal | undefined,
 ): Promise<ParentRows> {
   const states = new Uint8Array(total);
-  const mixed = new Map<number, MixedRows>();
-  const first = log.count;
-  let next = 0;
+  const mixedRowsByRevision = new Map<number, MixedRows>();
+  const initialRowCount = log.count;
+  let nextIndex = 0;
   /** The current revision, its first row, and the number of its rows that are not deletions. */
-  let [main, from, values] = [0, 0, 0];
+  let [mainRevision, from, values] = [0, 0, 0];
   const endRevision = (to: number): void => {
     let [liveKeyCount, again] = [0, 0];
-    for (; next < liveRevisions.length && liveRevisions[next]! < main * 2 + 2; next++) {
-      if (liveRevisions[next]! < main * 2) throw unknownKeysError(id);
+    for (
+      ;
+      nextIndex < liveRevisions.length && liveRevisions[nextIndex]! < mainRevision * 2 + 2;
+      nextIndex++
+    ) {
+      if (liveRevisions[nextIndex]! < mainRevision * 2) throw unknownKeysError(id);
       liveKeyCount++;
-      again += liveRevisions[next]! % 2;
+      again += liveRevisions[nextIndex]! % 2;
     }
     if (liveKeyCount > values) throw unknownKeysError(id);
     if (keepsAll) states.fill(SUPERSEDED, from, to);
     if (liveKeyCount === 0 || (keepsAll && again === liveKeyCount)) return;
     if (liveKeyCount < values || (again > 0 && again < liveKeyCount)) {
-      mixed.set(main, { from: first + from, count: to - from });
+      mixedRowsByRevision.set(mainRevision, { from: initialRowCount + from, count: to - from });
       return;
     }
     const state = again === 0 ? NEWEST : SUPERSEDED;
     if (values === to - from) states.fill(state, from, to);
-    else for (let row = from; row < to; row++) if (!isTombstone(log, first + row)) states[row] = state;
+    else
+      for (let row = from; row < to; row++) if (!isTombstone(log, initialRowCount + row)) states[row] = state;
   };
   const yieldIfDue = createEventLoopYielder(signal);
   let rows = 0;
@@ -112,27 +117,27 @@ export async function matchParentRows(
     await yieldIfDue();
     if (rows + block.count > total) break;
     for (let i = 0; i < block.count; i++, rows++) {
-      if (block.main[i]! !== main) {
+      if (block.main[i]! !== mainRevision) {
         endRevision(rows);
-        [main, from, values] = [block.main[i]!, rows, 0];
+        [mainRevision, from, values] = [block.main[i]!, rows, 0];
       }
       if (block.tombstone[i] === 0) values++;
       const { batch, index } = log.append();
-      const u = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = main;
+      const u32Offset = index * ROW_U32;
+      batch.f64[index * ROW_F64 + MAIN] = mainRevision;
       batch.f64[index * ROW_F64 + LOCATION] = encodeParentRowPosition(block.chunk[i]!, block.index[i]!);
-      batch.u32[u + SUB] = block.sub[i]!;
-      batch.u32[u + LENGTH] = block.length[i]!;
-      batch.u32[u + CRC] = block.crc[i]!;
-      batch.u32[u + FLAGS] = block.tombstone[i]!;
-      const at = (u + HASH) * 4;
-      for (let byte = 0; byte < 16; byte++) batch.bytes[at + byte] = block.hash[i * 16 + byte]!;
+      batch.u32[u32Offset + SUB] = block.sub[i]!;
+      batch.u32[u32Offset + LENGTH] = block.length[i]!;
+      batch.u32[u32Offset + CRC] = block.crc[i]!;
+      batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
+      const hashOffset = (u32Offset + HASH) * 4;
+      for (let byte = 0; byte < 16; byte++) batch.bytes[hashOffset + byte] = block.hash[i * 16 + byte]!;
     }
   }
   endRevision(rows);
   if (rows !== total) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
-  if (next < liveRevisions.length) throw unknownKeysError(id);
-  return { states, mixed };
+  if (nextIndex < liveRevisions.length) throw unknownKeysError(id);
+  return { states, mixed: mixedRowsByRevision };
 }
 
 function isTombstone(log: RowLog, place: number): boolean {

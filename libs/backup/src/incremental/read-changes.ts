@@ -13,7 +13,7 @@ import {
   runWithYields,
   type Observer,
   type WorkerThreads,
-  kubernetesKeyPrefixes,
+  listKubernetesKeyPrefixes,
   timeStage,
 } from '@etcd-kloset/snapshot-io';
 import { LEASE_SECONDS } from '@etcd-kloset/restore';
@@ -86,25 +86,26 @@ export async function readChanges(options: ReadChangesOptions): Promise<ReadChan
     for (let attempt = 1; ; attempt++) {
       const folder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
       const { ring, id } = options.cluster;
-      const spooled = new SpooledRows(ring.idKey(id, ring.epoch), folder);
+      const spooledRows = new SpooledRows(ring.idKey(id, ring.epoch), folder);
       try {
-        return await attemptReadChanges(options, basis, spooled, placeOf);
+        return await attemptReadChanges(options, basis, spooledRows, placeOf);
       } catch (error) {
-        spooled.close();
+        spooledRows.close();
         const isCompacted = error instanceof EtcdError && error.code === 'etcd.compacted';
         if (isCompacted && attempt < ATTEMPTS) continue;
-        const places =
+        const lookUpSubRevision =
           error instanceof UnknownOrder && placeOf === ASSUME_SINGLE_WRITE
             ? await readSubRevisions(options.cluster, basis.summary, signal)
             : undefined;
-        if (places === undefined) throw error;
-        placeOf = places;
+        if (lookUpSubRevision === undefined) throw error;
+        placeOf = lookUpSubRevision;
       }
     }
   } catch (error) {
     signal?.throwIfAborted();
-    const isOurs = error instanceof FullSnapshotNeeded || error instanceof EtcdError || isObjectError(error);
-    if (!isOurs) throw error;
+    const isExpectedError =
+      error instanceof FullSnapshotNeeded || error instanceof EtcdError || isObjectError(error);
+    if (!isExpectedError) throw error;
     if (error instanceof NoUsableParent) note?.(`taking a full snapshot: ${error.message}`);
     else
       warn?.(
@@ -122,10 +123,10 @@ async function attemptReadChanges(
 ): Promise<ReadChanges> {
   const { client, cluster, signal, now } = options;
   const { summary, map } = parent;
-  const ranked = await rankSnapshotSources(client);
-  const source = ranked.find(({ excluded }) => excluded === undefined);
+  const rankedMembers = await rankSnapshotSources(client);
+  const source = rankedMembers.find(({ excluded }) => excluded === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
-  const etcd = await describeSourceCluster(client, source, ranked);
+  const etcd = await describeSourceCluster(client, source, rankedMembers);
   if (isNearQuota(etcd.database)) {
     etcd.database.largestPrefixes = summary.etcd.database?.largestPrefixes;
     if (etcd.database.largestPrefixes === undefined)
@@ -133,9 +134,9 @@ async function attemptReadChanges(
         'the database is near its quota, and only a full snapshot shows what fills it',
       );
   }
-  await requireUnchangedClusterState(client, parent, etcd, ranked);
+  await requireUnchangedClusterState(client, parent, etcd, rankedMembers);
 
-  const received = client.receivedBytes;
+  const initialReceivedBytes = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
   const leases = await client.leases(source.member);
   requireFewLeases(leases.length);
@@ -149,7 +150,7 @@ async function attemptReadChanges(
   const pendingHashes = new PendingHashes({
     client,
     source: source.member,
-    ranked,
+    ranked: rankedMembers,
     revision: clusterRevision,
     begun: startedAt,
     scope: 'all',
@@ -157,7 +158,7 @@ async function attemptReadChanges(
   const threads = options.makeThreads();
   if (clusterRevision > summary.revision) threads.prestartThread();
   try {
-    const reading = assembleRows({
+    const readPromise = assembleRows({
       client,
       reached: clusterRevision,
       spooled,
@@ -168,24 +169,24 @@ async function attemptReadChanges(
       maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
       loadTable: createTableLoader(cluster, map.tables),
     });
-    const changed = await timeStage(options, 'stream', reading);
-    const receivedBytes = client.receivedBytes - received;
+    const assembledRows = await timeStage(options, 'stream', readPromise);
+    const receivedBytes = client.receivedBytes - initialReceivedBytes;
     const [verdict, lifetimes, ofV2] = await Promise.all([
       timeStage(
         options,
         'prove',
-        verifyRowsAgainstMemberHashes(pendingHashes, ranked, summary, changed, signal),
+        verifyRowsAgainstMemberHashes(pendingHashes, rankedMembers, summary, assembledRows, signal),
       ),
       readLeaseTtls(client, new Set([...leases, ...spooled.leases])),
       findV2DataWarning(client, source),
     ]);
-    warnAboutSkippedMembers(options, ranked);
+    warnAboutSkippedMembers(options, rankedMembers);
     warnAboutSourceMember(options, source, ofV2);
     return {
-      ...changed,
+      ...assembledRows,
       parent,
       verdict,
-      ranked,
+      ranked: rankedMembers,
       spooled,
       threads,
       receivedBytes,
@@ -213,7 +214,7 @@ function toParentForRowAssembly({ summary, chunks }: BasisSnapshot): AssembleRow
     total: summary.rows.total,
     chunks,
     rowBytes: bytes / Math.max(1, rows),
-    prefixes: kubernetesKeyPrefixes(summary),
+    prefixes: listKubernetesKeyPrefixes(summary),
   };
 }
 

@@ -1,5 +1,5 @@
 import { type RankedMember } from '@etcd-kloset/etcd';
-import { type RowChunk, type SnapshotMap, type SnapshotSummary, timeOfId } from '@etcd-kloset/kloset';
+import { type RowChunk, type SnapshotMap, type SnapshotSummary, parseIdTime } from '@etcd-kloset/kloset';
 import { type Basis } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ReadParent } from '../4-store/parent-snapshot.ts';
 import { NoUsableParent } from './fallback-errors.ts';
@@ -34,7 +34,7 @@ export function requireIncrementalParent(
   // The members' current hashes do not cover compacted rows, so the parent must have been verified itself.
   if (proof !== 'proven') throw new NoUsableParent(`snapshot ${id} is not verified`);
   if (insteadOf !== undefined) throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
-  if (now.getTime() - timeOfId(basis.full ?? id).getTime() >= fullEveryMs)
+  if (now.getTime() - parseIdTime(basis.full ?? id).getTime() >= fullEveryMs)
     throw new NoUsableParent('the interval for full snapshots has passed');
   const isIntact =
     chunks.every(({ digest, table }) => intactChunks.has(digest) && intactTables.has(table)) &&
@@ -60,7 +60,7 @@ export async function requireUnchangedClusterState(
   const hasRowsInBuckets = (...names: string[]): boolean =>
     buckets.some(({ name, rows }) => names.includes(name) && rows > 0);
   if (etcd.clusterId !== now.clusterId) throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);
-  if (memberFingerprint(etcd) !== memberFingerprint(now))
+  if (computeMemberFingerprint(etcd) !== computeMemberFingerprint(now))
     throw stateChangedError('the members of the cluster have changed');
   if (etcd.version !== now.version || etcd.storageVersion !== now.storageVersion)
     throw stateChangedError('the etcd version has changed');
@@ -70,7 +70,7 @@ export async function requireUnchangedClusterState(
     throw new NoUsableParent('the cluster has users');
 }
 
-function memberFingerprint({ members }: SnapshotSummary['etcd']): string {
+function computeMemberFingerprint({ members }: SnapshotSummary['etcd']): string {
   return JSON.stringify(
     members
       .map(({ id, name, learner, peerUrls }) => [id, name, learner, ...peerUrls.toSorted()])

@@ -4,7 +4,7 @@ import { createRowHasher } from '@etcd-kloset/kloset';
 import {
   CRC,
   crc32c,
-  emptyFields,
+  createEmptyFields,
   FLAG_BITS,
   FLAG_TOMBSTONE,
   FLAGS,
@@ -42,7 +42,7 @@ export class SpooledRows {
   bytes = 0;
   /** The leases of all spooled keys. */
   readonly leases = new Set<bigint>();
-  readonly #fields = emptyFields();
+  readonly #fields = createEmptyFields();
   readonly #hashRow: ReturnType<typeof createRowHasher>;
   readonly #digester: RowDigester;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
@@ -58,24 +58,24 @@ export class SpooledRows {
 
   /** @returns the row's position in the log */
   add(key: Uint8Array, value: Uint8Array): number {
-    const place = this.log.count;
+    const rowIndex = this.log.count;
     const row = Buffer.concat([key, value]);
     const isTombstone = key.length === TOMBSTONE_KEY_SIZE;
     if (!parseCanonicalKeyValue(value, 0, value.length, this.#fields))
       throw new FullSnapshotNeeded('etcd encodes its rows in an unknown format');
     if (this.#fields.lease !== 0n) this.leases.add(this.#fields.lease);
     const { batch, index } = this.log.append();
-    const u = index * ROW_U32;
+    const u32Offset = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
     batch.f64[index * ROW_F64 + LOCATION] = this.bytes;
-    batch.u32[u + SUB] = readSubRevision(key, 0);
-    batch.u32[u + LENGTH] = row.length;
-    batch.u32[u + CRC] = crc32c(row);
-    batch.u32[u + FLAGS] =
+    batch.u32[u32Offset + SUB] = readSubRevision(key, 0);
+    batch.u32[u32Offset + LENGTH] = row.length;
+    batch.u32[u32Offset + CRC] = crc32c(row);
+    batch.u32[u32Offset + FLAGS] =
       (isTombstone ? FLAG_TOMBSTONE : 0) | (this.#digester.reclassify(row, isTombstone) << FLAG_BITS);
-    this.#hashRow(row, 0, row.length, batch.bytes, (u + HASH) * 4);
+    this.#hashRow(row, 0, row.length, batch.bytes, (u32Offset + HASH) * 4);
     this.#write(row);
-    return place;
+    return rowIndex;
   }
 
   /** Computes the keyed hash of a row without adding it. */

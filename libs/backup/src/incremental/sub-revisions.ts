@@ -31,26 +31,27 @@ export async function readSubRevisions(
   signal: AbortSignal | undefined,
 ): Promise<SubRevisionLookup | undefined> {
   const { segments } = planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal));
-  const planned = new Set(segments.map(({ id }) => id));
+  const plannedIds = new Set(segments.map(({ id }) => id));
   const transactions = new Map<number | undefined, readonly number[]>();
   // Outlines leave out the checksums of transactions, so the headers are read again.
-  if (planned.size > 0) {
+  if (plannedIds.size > 0) {
     for await (const { id, several = [] } of readSegmentHeaders(
       cluster,
       new Date(Date.parse(summary.time) - SKEW_MS),
       signal,
     ))
-      if (planned.has(id)) for (const [main, ...crcs] of several) transactions.set(main, crcs);
+      if (plannedIds.has(id))
+        for (const [mainRevision, ...crcs] of several) transactions.set(mainRevision, crcs);
   }
   if (transactions.size === 0) return undefined;
   return (key) => {
     const crcs = transactions.get(Number(key.modRevision));
     if (crcs === undefined) return 0;
-    const place = crcs.findIndex((crc, sub) => {
+    const subRevision = crcs.findIndex((crc, sub) => {
       const row = encodeKeyAsRow(key, sub);
       return crc32c(row.value, crc32c(row.key)) === crc;
     });
-    if (place < 0) throw new UnknownOrder('the change log has different writes than etcd');
-    return place;
+    if (subRevision < 0) throw new UnknownOrder('the change log has different writes than etcd');
+    return subRevision;
   };
 }

@@ -35,24 +35,27 @@ export async function watchWrites(
   maxBytes: number,
   signal: AbortSignal,
 ): Promise<Written> {
-  const written = { places: [] as number[], keys: new KeyMap<number>() };
-  if (after >= to) return written;
+  const writes = { places: [] as number[], keys: new KeyMap<number>() };
+  if (after >= to) return writes;
   const timeoutSignal = AbortSignal.timeout(WATCH_TIMEOUT_MS);
-  const from = BigInt(after + 1);
-  const watched = client.watch({ from, signal: AbortSignal.any([signal, timeoutSignal]) });
+  const startRevision = BigInt(after + 1);
+  const watchStream = client.watch({ from: startRevision, signal: AbortSignal.any([signal, timeoutSignal]) });
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   try {
-    for await (const { revision, rows, gap } of convertWatchEventsToRows(watched, from)) {
+    for await (const { revision, rows, gap } of convertWatchEventsToRows(watchStream, startRevision)) {
       if (gap !== undefined)
         throw new FullSnapshotNeeded(`the watch skipped writes after revision ${gap.after}`);
       for (const { key, value } of rows) {
         findUserKey(value, 0, value.length, keyBounds);
-        const place = into.add(key, value);
-        written.places.push(place);
+        const rowIndex = into.add(key, value);
+        writes.places.push(rowIndex);
         const isDeletion = key.length === TOMBSTONE_KEY_SIZE;
-        written.keys.set(value.subarray(keyBounds.keyStart, keyBounds.keyEnd), isDeletion ? DELETED : place);
+        writes.keys.set(
+          value.subarray(keyBounds.keyStart, keyBounds.keyEnd),
+          isDeletion ? DELETED : rowIndex,
+        );
       }
-      if (into.bytes > maxBytes || written.keys.size > MAX_KEYS) throw tooManyChangesError();
+      if (into.bytes > maxBytes || writes.keys.size > MAX_KEYS) throw tooManyChangesError();
       if (rows.length > 0 && revision === BigInt(to)) break;
     }
   } catch (error) {
@@ -60,7 +63,7 @@ export async function watchWrites(
     if (timeoutSignal.aborted) throw new FullSnapshotNeeded('the watch did not catch up within a minute');
     throw error;
   }
-  return written;
+  return writes;
 }
 
 export function tooManyChangesError(): FullSnapshotNeeded {

@@ -89,13 +89,13 @@ export async function probeCluster(connection: EtcdConnection, signal?: AbortSig
 async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   const [members, alarms, revision, users] = await Promise.all([
     client.members(),
-    valueOrError(client.alarms()),
-    valueOrError(client.linearizableRevision()),
+    catchEtcdError(client.alarms()),
+    catchEtcdError(client.linearizableRevision()),
     // Like a snapshot, this needs the root role.
-    valueOrError(client.hasUsers()),
+    catchEtcdError(client.hasUsers()),
   ]);
   const views = await Promise.all(
-    members.map(async (member) => ({ member, status: await valueOrError(client.status(member)) })),
+    members.map(async (member) => ({ member, status: await catchEtcdError(client.status(member)) })),
   );
   const activeAlarms = alarms instanceof EtcdError ? undefined : alarms;
   return {
@@ -116,7 +116,7 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   };
 }
 
-async function valueOrError<Value>(request: Promise<Value>): Promise<Value | EtcdError> {
+async function catchEtcdError<Value>(request: Promise<Value>): Promise<Value | EtcdError> {
   try {
     return await request;
   } catch (error) {
@@ -130,15 +130,15 @@ function toMemberProbe(
   status: MemberStatus | EtcdError,
   alarms: readonly Alarm[],
 ): MemberProbe {
-  const failed = status instanceof EtcdError;
+  const hasFailed = status instanceof EtcdError;
   return {
     id,
     name,
     learner: isLearner,
     clientUrls,
     peerUrls,
-    status: failed ? undefined : toMemberHealth(status),
-    error: failed ? toProbeError(status) : undefined,
+    status: hasFailed ? undefined : toMemberHealth(status),
+    error: hasFailed ? toProbeError(status) : undefined,
     // An alarm with member id 0 applies to all members.
     alarms: alarms.filter(({ memberId }) => memberId === id || memberId === '0').map(({ type }) => type),
   };

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { jest } from '@jest/globals';
-import { addEpoch, createCredentialRing, issueWriterCredential, ownerRing } from '@etcd-kloset/kloset';
+import { addEpoch, createCredentialRing, issueWriterCredential, createOwnerRing } from '@etcd-kloset/kloset';
 import {
   bindStorageMethods,
   buildEtcdFile,
@@ -121,7 +121,7 @@ describe('a streamed snapshot', () => {
       code: 'snapshot.not-found',
     });
     // Old snapshots can still be opened after a key rotation.
-    const old = await streamSnapshot(store, ownerRing(addEpoch(test.bundle)), 'latest', undefined);
+    const old = await streamSnapshot(store, createOwnerRing(addEpoch(test.bundle)), 'latest', undefined);
     await old.close();
     expect(running()).toBe(0);
   });

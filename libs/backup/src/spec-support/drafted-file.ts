@@ -3,7 +3,7 @@ import { scanInSlices, type ScratchFolder } from '@etcd-kloset/snapshot-io/testi
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { makeDraft, type MakeDraftOptions } from '../stream-to-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
-import { unverifiedVerdict } from '../3-prove/compare-hashes.ts';
+import { buildUnverifiedVerdict } from '../3-prove/compare-hashes.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
 
 export const STARTED_AT = new Date('2026-11-24T19:31:00.000Z');
@@ -39,8 +39,8 @@ export function draftFile(
     },
     sink,
     facts: FACTS,
-    prove: () => Promise.resolve(unverifiedVerdict('there is no cluster', [])),
-    opaqueVerdict: (reason) => unverifiedVerdict(reason, []),
+    prove: () => Promise.resolve(buildUnverifiedVerdict('there is no cluster', [])),
+    opaqueVerdict: (reason) => buildUnverifiedVerdict(reason, []),
     warnings: [],
     attachments: [],
     spoolFolder: scratch.folder,

@@ -8,17 +8,17 @@ import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { createMasterBundle, ownerRing } from '@etcd-kloset/kloset';
+import { createMasterBundle, createOwnerRing } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { WorkerThreads } from '@etcd-kloset/snapshot-io';
-import { encryptionTarget } from '../4-store/chunk-sink.ts';
+import { buildEncryptionTarget } from '../4-store/chunk-sink.ts';
 
 const BLOCK = 65_536;
 const BLOCKS = 128;
 
 setFlagsFromString('--external-memory-accounted-in-global-limit');
-const ring = ownerRing(createMasterBundle());
-const target = encryptionTarget({ ring, id: ring.clusterIdOf('prod') }, 1);
+const ring = createOwnerRing(createMasterBundle());
+const target = buildEncryptionTarget({ ring, id: ring.clusterIdOf('prod') }, 1);
 const secret = { key: new Uint8Array(32), aad: new Uint8Array(8) };
 const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-chunks-'));
 const spool = path.join(folder, 'spool');

@@ -1,6 +1,11 @@
 import { chunkName, type Cluster } from '@etcd-kloset/kloset';
-import { type WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
-import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from '../4-store/chunk-sink.ts';
+import { type WorkerThreads, buildStagingAad, deriveStagingKey } from '@etcd-kloset/snapshot-io';
+import {
+  CHUNK_LEVEL,
+  type ChunkSink,
+  buildEncryptionTarget,
+  type StoredChunk,
+} from '../4-store/chunk-sink.ts';
 
 /**
  * Simulates staging and chunk workers in one process. Chunks are packed by the threads that have the spool
@@ -31,9 +36,9 @@ export function createStagingSink(
   threads: WorkerThreads,
   { workers, onWaiting }: StagedSinkOptions,
 ): StagedSink {
-  const key = stagingKey(cluster.ring, cluster.id);
+  const key = deriveStagingKey(cluster.ring, cluster.id);
   const aad = (sequence: number) =>
-    stagingAad({ backup: 'backup', attempt: 'attempt', sequence, kind: 'chunk' });
+    buildStagingAad({ backup: 'backup', attempt: 'attempt', sequence, kind: 'chunk' });
   const waiting = new Map<number, Uint8Array>();
   const results = new Map<number, StoredChunk>();
   const news = new Map<number, PromiseWithResolvers<StoredChunk>>();
@@ -56,7 +61,7 @@ export function createStagingSink(
         bytes: waiting.get(sequence)!,
         key,
         aad: aad(sequence),
-        target: encryptionTarget(cluster),
+        target: buildEncryptionTarget(cluster),
         level: CHUNK_LEVEL,
       });
       const size = bytes.length;

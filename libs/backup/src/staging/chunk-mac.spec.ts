@@ -4,16 +4,16 @@ import {
   createMasterBundle,
   createCredentialRing,
   issueWriterCredential,
-  ownerRing,
+  createOwnerRing,
 } from '@etcd-kloset/kloset';
-import { verifyChunkMac, chunkMac, type ChunkOwner, type ChunkPlace } from './chunk-mac.ts';
+import { verifyChunkMac, computeChunkMac, type ChunkOwner, type ChunkPlace } from './chunk-mac.ts';
 
 const bundle = createMasterBundle();
-const ring = ownerRing(bundle);
+const ring = createOwnerRing(bundle);
 const owner: ChunkOwner = { ring, id: ring.clusterIdOf('prod'), epoch: 1 };
 const place: ChunkPlace = { backup: 'b', attempt: 'a', sequence: 3 };
 const stored = { digest: 'ab'.repeat(32), size: 1000 };
-const mac = chunkMac(owner, place, stored);
+const mac = computeChunkMac(owner, place, stored);
 
 describe('the MAC of a stored chunk', () => {
   it('is computed as documented', () => {
@@ -36,8 +36,8 @@ describe('the MAC of a stored chunk', () => {
     ['another object', {}, {}, { digest: 'ac'.repeat(32) }],
     ['another size', {}, {}, { size: 1001 }],
     ['another cluster', { id: ring.clusterIdOf('test') }, {}, {}],
-    ['another key epoch', { ring: ownerRing(addEpoch(bundle)), epoch: 2 }, {}, {}],
-    ['another store', { ring: ownerRing(createMasterBundle()) }, {}, {}],
+    ['another key epoch', { ring: createOwnerRing(addEpoch(bundle)), epoch: 2 }, {}, {}],
+    ['another store', { ring: createOwnerRing(createMasterBundle()) }, {}, {}],
     ['fields that concatenate to the same text', {}, { backup: 'b","a', attempt: '' }, {}],
   ])('is rejected for %s', (_, ofOwner, ofPlace, ofChunk) => {
     const reported = { ...stored, ...ofChunk, mac };

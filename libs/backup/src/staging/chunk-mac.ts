@@ -21,7 +21,7 @@ export interface ChunkOwner extends Pick<Cluster, 'ring' | 'id'> {
  * @returns 43 characters
  * @throws KlosetStoreError `key.epoch`, `key.wrong-cluster`
  */
-export function chunkMac(
+export function computeChunkMac(
   { ring, id, epoch }: ChunkOwner,
   { backup, attempt, sequence }: ChunkPlace,
   { digest, size }: ChunkObject,
@@ -41,7 +41,7 @@ export function verifyChunkMac(
   { digest, size, mac }: ChunkObject & { readonly mac?: string | undefined },
 ): ChunkObject {
   if (mac === undefined) throw notAuthenticError(place, 'has no MAC from a chunk worker');
-  if (!isSameMac(mac, chunkMac(owner, place, { digest, size }))) {
+  if (!isSameMac(mac, computeChunkMac(owner, place, { digest, size }))) {
     throw notAuthenticError(place, 'has an invalid MAC');
   }
   return { digest, size };

@@ -4,7 +4,7 @@ import {
   createMasterBundle,
   createCredentialRing,
   issueWriterCredential,
-  ownerRing,
+  createOwnerRing,
 } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
 import {
@@ -12,53 +12,53 @@ import {
   SnapshotOperationError,
   encryptStaged,
   STAGED_OVERHEAD,
-  stagingAad,
-  stagingKey,
+  buildStagingAad,
+  deriveStagingKey,
   type StagingPlace,
 } from '@etcd-kloset/snapshot-io';
 
 const bundle = createMasterBundle();
-const owner = ownerRing(bundle);
+const owner = createOwnerRing(bundle);
 const prod = owner.clusterIdOf('prod');
 const place: StagingPlace = { backup: 'b', attempt: 'a', sequence: 3, kind: 'chunk' };
 
 describe('the staging key', () => {
   it('is derived as documented', () => {
     const expected = hkdfSync('sha256', owner.metadataKey(prod, 1), '', 'etcd-kloset staging v1', 32);
-    expect(Buffer.from(stagingKey(owner, prod)).equals(Buffer.from(expected))).toBe(true);
+    expect(Buffer.from(deriveStagingKey(owner, prod)).equals(Buffer.from(expected))).toBe(true);
   });
 
   it('is the same for every key that may back up the cluster', () => {
-    const key = stagingKey(owner, prod);
-    expect(stagingKey(createCredentialRing(issueWriterCredential(bundle)), prod)).toEqual(key);
-    expect(stagingKey(createCredentialRing(issueWriterCredential(bundle, 'prod')), prod)).toEqual(key);
+    const key = deriveStagingKey(owner, prod);
+    expect(deriveStagingKey(createCredentialRing(issueWriterCredential(bundle)), prod)).toEqual(key);
+    expect(deriveStagingKey(createCredentialRing(issueWriterCredential(bundle, 'prod')), prod)).toEqual(key);
   });
 
   it('differs for another cluster, store or key epoch', () => {
-    const rotated = ownerRing(addEpoch(bundle));
-    const other = ownerRing(createMasterBundle());
+    const rotated = createOwnerRing(addEpoch(bundle));
+    const other = createOwnerRing(createMasterBundle());
     const keys = [
-      stagingKey(owner, prod),
-      stagingKey(owner, owner.clusterIdOf('test')),
-      stagingKey(other, other.clusterIdOf('prod')),
-      stagingKey(rotated, prod),
+      deriveStagingKey(owner, prod),
+      deriveStagingKey(owner, owner.clusterIdOf('test')),
+      deriveStagingKey(other, other.clusterIdOf('prod')),
+      deriveStagingKey(rotated, prod),
     ].map((key) => Buffer.from(key).toString('hex'));
     expect(new Set(keys).size).toBe(4);
     // A worker with the new keys can still decrypt what a worker with the old keys staged.
-    expect(stagingKey(rotated, prod, 1)).toEqual(stagingKey(owner, prod));
+    expect(deriveStagingKey(rotated, prod, 1)).toEqual(deriveStagingKey(owner, prod));
   });
 
   it('is not available to the writer key of another cluster', () => {
     const ring = createCredentialRing(issueWriterCredential(bundle, 'test'));
-    expect(() => stagingKey(ring, prod)).toThrow(
+    expect(() => deriveStagingKey(ring, prod)).toThrow(
       expect.objectContaining({ code: 'key.wrong-cluster' }) as Error,
     );
   });
 });
 
 describe('staged bytes', () => {
-  const key = stagingKey(owner, prod);
-  const aad = stagingAad(place);
+  const key = deriveStagingKey(owner, prod);
+  const aad = buildStagingAad(place);
   const refusal = expect.objectContaining({
     code: 'staging.does-not-open',
     retryable: true,
@@ -109,12 +109,12 @@ describe('staged bytes', () => {
     ['with fields that concatenate to the same text', { backup: 'b","a', attempt: '' }],
   ])('cannot be decrypted %s', (_, changes) => {
     const sealed = encryptStaged(key, aad, [Buffer.from('some rows')]);
-    expect(() => decryptStaged(key, stagingAad({ ...place, ...changes }), sealed)).toThrow(refusal);
+    expect(() => decryptStaged(key, buildStagingAad({ ...place, ...changes }), sealed)).toThrow(refusal);
   });
 
   it('cannot be decrypted with the key of another cluster', () => {
     const sealed = encryptStaged(key, aad, [Buffer.from('some rows')]);
-    const other = stagingKey(owner, owner.clusterIdOf('test'));
+    const other = deriveStagingKey(owner, owner.clusterIdOf('test'));
     expect(() => decryptStaged(other, aad, sealed)).toThrow(SnapshotOperationError);
   });
 });

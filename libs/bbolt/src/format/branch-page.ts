@@ -34,9 +34,13 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
   const ids: number[] = [];
   const keys: Uint8Array[] = [];
   let previousKey = 0;
-  for (let child = 0, at = PAGE_HEADER_BYTES; child < count; child++, at += BRANCH_ELEMENT_BYTES) {
-    const key = at + view.getUint32(at, true);
-    const keyBytes = view.getUint32(at + 4, true);
+  for (
+    let child = 0, elementOffset = PAGE_HEADER_BYTES;
+    child < count;
+    child++, elementOffset += BRANCH_ELEMENT_BYTES
+  ) {
+    const key = elementOffset + view.getUint32(elementOffset, true);
+    const keyBytes = view.getUint32(elementOffset + 4, true);
     const keyEnd = key + keyBytes;
     if (key !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES || keyEnd > copy.length) {
       throw damagedFileError(
@@ -55,7 +59,7 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
         { page, child },
       );
     }
-    ids.push(readU64(view, at + 8));
+    ids.push(readU64(view, elementOffset + 8));
     keys.push(copy.subarray(key, keyEnd));
     previousKey = key;
     end = keyEnd;

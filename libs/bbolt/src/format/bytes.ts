@@ -15,8 +15,8 @@ export function compareRanges(
   bStart: number,
   bEnd: number,
 ): number {
-  const shared = Math.min(aEnd - aStart, bEnd - bStart);
-  for (let i = 0; i < shared; i++) {
+  const sharedLength = Math.min(aEnd - aStart, bEnd - bStart);
+  for (let i = 0; i < sharedLength; i++) {
     const difference = a[aStart + i]! - b[bStart + i]!;
     if (difference !== 0) return difference;
   }

@@ -45,12 +45,16 @@ export class LeafPage {
     let combinedFlags = 0;
     let previousKey = 0;
     let previousKeyEnd = 0;
-    for (let row = 0, at = PAGE_HEADER_BYTES; row < count; row++, at += LEAF_ELEMENT_BYTES) {
-      const key = at + view.getUint32(at + 4, true);
-      const keyBytes = view.getUint32(at + 8, true);
+    for (
+      let row = 0, elementOffset = PAGE_HEADER_BYTES;
+      row < count;
+      row++, elementOffset += LEAF_ELEMENT_BYTES
+    ) {
+      const key = elementOffset + view.getUint32(elementOffset + 4, true);
+      const keyBytes = view.getUint32(elementOffset + 8, true);
       const keyEnd = key + keyBytes;
       if (key !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES) throw invalidRowError(header.id, row);
-      end = keyEnd + view.getUint32(at + 12, true);
+      end = keyEnd + view.getUint32(elementOffset + 12, true);
       if (end > bytes.length) throw invalidRowError(header.id, row);
       if (row > 0 && compareRanges(bytes, previousKey, previousKeyEnd, bytes, key, keyEnd) >= 0) {
         throw damagedFileError(
@@ -62,7 +66,7 @@ export class LeafPage {
           },
         );
       }
-      combinedFlags |= view.getUint32(at, true);
+      combinedFlags |= view.getUint32(elementOffset, true);
       previousKey = key;
       previousKeyEnd = keyEnd;
     }
@@ -77,14 +81,18 @@ export class LeafPage {
 
   /** Where row `i`'s key begins in `bytes`. */
   keyStart(i: number): number {
-    const at = PAGE_HEADER_BYTES + i * LEAF_ELEMENT_BYTES;
-    return at + this.view.getUint32(at + 4, true);
+    const elementOffset = PAGE_HEADER_BYTES + i * LEAF_ELEMENT_BYTES;
+    return elementOffset + this.view.getUint32(elementOffset + 4, true);
   }
 
   /** Where row `i`'s key ends and its value begins. */
   keyEnd(i: number): number {
-    const at = PAGE_HEADER_BYTES + i * LEAF_ELEMENT_BYTES;
-    return at + this.view.getUint32(at + 4, true) + this.view.getUint32(at + 8, true);
+    const elementOffset = PAGE_HEADER_BYTES + i * LEAF_ELEMENT_BYTES;
+    return (
+      elementOffset +
+      this.view.getUint32(elementOffset + 4, true) +
+      this.view.getUint32(elementOffset + 8, true)
+    );
   }
 
   valueEnd(i: number): number {

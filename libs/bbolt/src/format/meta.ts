@@ -48,27 +48,29 @@ type Slot = Omit<BoltMeta, 'slot' | 'otherMetaValid'>;
  * the older one.
  */
 export function readMeta(bytes: Uint8Array): BoltMeta {
-  const first = readMetaPage(bytes, 0);
-  if (first === undefined) return readSecondMetaOnly(bytes);
-  requirePageSize(first.pageSize);
-  if (first.pageSize + PAGE_HEADER_BYTES + META_BYTES > bytes.length) {
+  const firstMeta = readMetaPage(bytes, 0);
+  if (firstMeta === undefined) return readSecondMetaOnly(bytes);
+  requirePageSize(firstMeta.pageSize);
+  if (firstMeta.pageSize + PAGE_HEADER_BYTES + META_BYTES > bytes.length) {
     throw damagedFileError('bbolt.truncated', 'The file ends before its second meta page.', {
       length: bytes.length,
     });
   }
-  const second = readMetaPage(bytes, first.pageSize);
-  if (second?.pageSize !== first.pageSize) return validateMeta({ ...first, slot: 0, otherMetaValid: false });
+  const secondMeta = readMetaPage(bytes, firstMeta.pageSize);
+  if (secondMeta?.pageSize !== firstMeta.pageSize)
+    return validateMeta({ ...firstMeta, slot: 0, otherMetaValid: false });
   return validateMeta(
-    second.txid > first.txid
-      ? { ...second, slot: 1, otherMetaValid: true }
-      : { ...first, slot: 0, otherMetaValid: true },
+    secondMeta.txid > firstMeta.txid
+      ? { ...secondMeta, slot: 1, otherMetaValid: true }
+      : { ...firstMeta, slot: 0, otherMetaValid: true },
   );
 }
 
 function readSecondMetaOnly(bytes: Uint8Array): BoltMeta {
   for (let pageSize = MIN_PAGE_BYTES; pageSize <= MAX_PAGE_BYTES; pageSize *= 2) {
-    const second = readMetaPage(bytes, pageSize);
-    if (second?.pageSize === pageSize) return validateMeta({ ...second, slot: 1, otherMetaValid: false });
+    const secondMeta = readMetaPage(bytes, pageSize);
+    if (secondMeta?.pageSize === pageSize)
+      return validateMeta({ ...secondMeta, slot: 1, otherMetaValid: false });
   }
   throw noValidMetaError(bytes);
 }
@@ -108,7 +110,8 @@ function readMetaPage(bytes: Uint8Array, pageStart: number): Slot | undefined {
   const meta = bytes.subarray(start, start + META_BYTES);
   const view = toDataView(meta);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return undefined;
-  if (view.getBigUint64(CHECKED_BYTES, true) !== fnv1a64(meta.subarray(0, CHECKED_BYTES))) return undefined;
+  if (view.getBigUint64(CHECKED_BYTES, true) !== computeFnv1a64(meta.subarray(0, CHECKED_BYTES)))
+    return undefined;
   return {
     pageSize: view.getUint32(8, true),
     root: readU64(view, 16),
@@ -170,11 +173,11 @@ export function writeMeta(page: Uint8Array, meta: NewMeta): void {
   view.setBigUint64(32, NO_FREELIST, true);
   writeU64(view, 40, meta.highWater);
   view.setBigUint64(48, meta.txid, true);
-  view.setBigUint64(CHECKED_BYTES, fnv1a64(bytes.subarray(0, CHECKED_BYTES)), true);
+  view.setBigUint64(CHECKED_BYTES, computeFnv1a64(bytes.subarray(0, CHECKED_BYTES)), true);
 }
 
 /** 64-bit FNV-1a. It uses bigints, which is fast enough for the few bytes of a meta page. */
-function fnv1a64(bytes: Uint8Array): bigint {
+function computeFnv1a64(bytes: Uint8Array): bigint {
   let hash = 0xcbf2_9ce4_8422_2325n;
   for (const byte of bytes) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100_0000_01b3n);

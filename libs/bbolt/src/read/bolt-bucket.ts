@@ -61,23 +61,23 @@ export function openBucket(
   }
   const view = toDataView(bytes);
   const root = readU64(view, 0);
-  const inline = root === 0;
+  const isInline = root === 0;
   // bbolt stores a bucket inline only if it is smaller than a quarter of a page.
-  if (inline ? bytes.length > reader.pageSize : bytes.length !== BUCKET_HEADER_BYTES) {
+  if (isInline ? bytes.length > reader.pageSize : bytes.length !== BUCKET_HEADER_BYTES) {
     throw damagedFileError('bbolt.bucket', 'A bucket entry has an invalid length.', {
       bytes: bytes.length,
     });
   }
-  const leaves = inline
+  const leaves = isInline
     ? (): Iterable<BoltLeaf> => [parseInlineLeaf(bytes, entry.position)]
     : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, tree, root, knownLeaf);
   return {
     name: new Uint8Array(name),
     sequence: view.getBigUint64(8, true),
     root,
-    inline,
+    inline: isInline,
     lastKey() {
-      if (!inline) return lastKey(reader, root);
+      if (!isInline) return findLastKey(reader, root);
       const { page } = parseInlineLeaf(bytes, entry.position);
       return page!.count === 0 ? undefined : new Uint8Array(page!.key(page!.count - 1));
     },
@@ -136,7 +136,7 @@ function requireNoNestedBuckets(page: LeafPage, id: number): void {
  * Finds the highest key below `root` by following the right edge of the tree. Returns undefined for an empty
  * tree.
  */
-function lastKey(reader: PageReader, root: number): Uint8Array | undefined {
+function findLastKey(reader: PageReader, root: number): Uint8Array | undefined {
   let id = root;
   for (let depth = 0; depth <= MAX_DEPTH; depth++) {
     const { kind, overflow } = reader.readPageExtent(id);

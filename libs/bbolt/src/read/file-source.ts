@@ -22,7 +22,7 @@ const NONE = -1;
 export function fileSource(fd: number, size: number, options: FileSourceOptions = {}): ByteSource {
   const runBlocks = Math.max(1, Math.ceil((options.readAheadBytes ?? 1024 * 1024) / BLOCK));
   const slots = Math.max(2 * runBlocks, Math.ceil((options.cacheBytes ?? 4 * 1024 * 1024) / BLOCK));
-  const ring = new Uint8Array(slots * BLOCK);
+  const ringBuffer = new Uint8Array(slots * BLOCK);
   const blockBySlot = new Array<number>(slots).fill(NONE);
   const slotByBlock = new Map<number, number>();
   let nextSlot = 0;
@@ -36,22 +36,22 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     if (cachedSlot !== undefined) return cachedSlot;
     run = block === nextBlock ? Math.min(run * 2, runBlocks) : 1;
     if (nextSlot + run > slots) nextSlot = 0;
-    const first = nextSlot;
+    const firstSlot = nextSlot;
     const start = block * BLOCK;
     const length = Math.min(run * BLOCK, size - start);
     const filledSlots = Math.ceil(length / BLOCK);
-    for (let slot = first; slot < first + filledSlots; slot++) evict(slot);
-    readFully(fd, ring, first * BLOCK, length, start, size);
+    for (let slot = firstSlot; slot < firstSlot + filledSlots; slot++) evictSlot(slot);
+    readFully(fd, ringBuffer, firstSlot * BLOCK, length, start, size);
     for (let i = 0; i < filledSlots; i++) {
-      slotByBlock.set(block + i, first + i);
-      blockBySlot[first + i] = block + i;
+      slotByBlock.set(block + i, firstSlot + i);
+      blockBySlot[firstSlot + i] = block + i;
     }
-    nextSlot = first + filledSlots;
+    nextSlot = firstSlot + filledSlots;
     nextBlock = block + filledSlots;
-    return first;
+    return firstSlot;
   }
 
-  function evict(slot: number): void {
+  function evictSlot(slot: number): void {
     const block = blockBySlot[slot]!;
     if (slotByBlock.get(block) === slot) slotByBlock.delete(block);
     blockBySlot[slot] = NONE;
@@ -73,15 +73,15 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     }
     if (isContiguous) {
       const start = firstSlot * BLOCK + (position - firstBlock * BLOCK);
-      return ring.subarray(start, start + length);
+      return ringBuffer.subarray(start, start + length);
     }
     if (joinedBytes.length < length) joinedBytes = new Uint8Array(length);
     for (let bytesDone = 0; bytesDone < length;) {
       const block = Math.floor((position + bytesDone) / BLOCK);
-      const inBlock = position + bytesDone - block * BLOCK;
-      const part = Math.min(BLOCK - inBlock, length - bytesDone);
-      const start = loadBlock(block) * BLOCK + inBlock;
-      joinedBytes.set(ring.subarray(start, start + part), bytesDone);
+      const offsetInBlock = position + bytesDone - block * BLOCK;
+      const part = Math.min(BLOCK - offsetInBlock, length - bytesDone);
+      const start = loadBlock(block) * BLOCK + offsetInBlock;
+      joinedBytes.set(ringBuffer.subarray(start, start + part), bytesDone);
       bytesDone += part;
     }
     return joinedBytes.subarray(0, length);
@@ -91,14 +91,14 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     size,
     read(position, length) {
       requireRangeInFile(position, length, size);
-      if (length === 0) return ring.subarray(0, 0);
+      if (length === 0) return ringBuffer.subarray(0, 0);
       if (length > (slots * BLOCK) / 4) return readUncached(position, length);
       const block = Math.floor(position / BLOCK);
       const slot = loadBlock(block);
-      const inBlock = position - block * BLOCK;
-      if (inBlock + length > BLOCK) return readAcrossBlocks(position, length, slot);
-      const start = slot * BLOCK + inBlock;
-      return ring.subarray(start, start + length);
+      const offsetInBlock = position - block * BLOCK;
+      if (offsetInBlock + length > BLOCK) return readAcrossBlocks(position, length, slot);
+      const start = slot * BLOCK + offsetInBlock;
+      return ringBuffer.subarray(start, start + length);
     },
   };
 }

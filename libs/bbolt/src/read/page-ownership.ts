@@ -35,10 +35,10 @@ export class PageClaims {
     const number = Math.floor(page / CHUNK);
     let chunk = this.owners.get(number);
     if (chunk === undefined) this.owners.set(number, (chunk = new Uint32Array(CHUNK)));
-    const at = page & IN_CHUNK;
-    const owner = chunk[at]!;
+    const indexInChunk = page & IN_CHUNK;
+    const owner = chunk[indexInChunk]!;
     if (owner !== 0) return owner === tree;
-    chunk[at] = tree;
+    chunk[indexInChunk] = tree;
     return true;
   }
 }
@@ -52,9 +52,9 @@ function markPageIfUnmarked(marks: Map<number, Uint8Array>, page: number): boole
   const number = Math.floor(page / CHUNK);
   let chunk = marks.get(number);
   if (chunk === undefined) marks.set(number, (chunk = new Uint8Array(CHUNK / 8)));
-  const at = page & IN_CHUNK;
-  const bit = 1 << (at & 7);
-  if ((chunk[at >> 3]! & bit) !== 0) return false;
-  chunk[at >> 3]! |= bit;
+  const indexInChunk = page & IN_CHUNK;
+  const bit = 1 << (indexInChunk & 7);
+  if ((chunk[indexInChunk >> 3]! & bit) !== 0) return false;
+  chunk[indexInChunk >> 3]! |= bit;
   return true;
 }

@@ -84,19 +84,19 @@ export function* walkLeaves(
         }
       }
     }
-    step = nextChildPage(levels);
+    step = findNextChildPage(levels);
   }
 }
 
-function nextChildPage(levels: Level[]): Step | undefined {
+function findNextChildPage(levels: Level[]): Step | undefined {
   for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
-    const { branch, next } = level;
-    if (next < branch.ids.length) {
+    const { branch, next: nextIndex } = level;
+    if (nextIndex < branch.ids.length) {
       level.next++;
       return {
-        id: branch.ids[next]!,
-        lowerBound: branch.keys[next],
-        upperBound: branch.keys[next + 1] ?? level.upperBound,
+        id: branch.ids[nextIndex]!,
+        lowerBound: branch.keys[nextIndex],
+        upperBound: branch.keys[nextIndex + 1] ?? level.upperBound,
       };
     }
     levels.pop();

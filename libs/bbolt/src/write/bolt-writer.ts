@@ -72,11 +72,11 @@ export class BoltWriter {
   }
 
   private writeMetaPages(): void {
-    const { pageSize, pageCount: highWater, top } = this.plan;
+    const { pageSize, pageCount: highWater, top: rootTree } = this.plan;
     for (const slot of [0, 1] as const) {
       const start = this.output.reserve(pageSize);
       const page = this.output.buffer.subarray(start, start + pageSize).fill(0);
-      writeMeta(page, { slot, pageSize, root: top.root, highWater, txid: BigInt(slot) });
+      writeMeta(page, { slot, pageSize, root: rootTree.root, highWater, txid: BigInt(slot) });
     }
   }
 

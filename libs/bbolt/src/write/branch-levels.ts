@@ -57,10 +57,10 @@ export class BranchLevels {
       const isTop = depth === this.levels.length - 1;
       if (isTop && level.children.length === 1) return level.children[0]!.id;
       const { children } = level;
-      const last = children.length - 1;
-      if (level.waiting && last > MIN_CHILDREN) {
-        this.closeBranch(depth, children.slice(0, last - 1));
-        this.closeBranch(depth, children.slice(last - 1));
+      const lastIndex = children.length - 1;
+      if (level.waiting && lastIndex > MIN_CHILDREN) {
+        this.closeBranch(depth, children.slice(0, lastIndex - 1));
+        this.closeBranch(depth, children.slice(lastIndex - 1));
       } else {
         this.closeBranch(depth, children);
       }
@@ -68,35 +68,39 @@ export class BranchLevels {
   }
 
   private addChildAtDepth(depth: number, child: Child): void {
-    const level = (this.levels[depth] ??= newLevel());
+    const level = (this.levels[depth] ??= createLevel());
     level.children.push(child);
     if (level.waiting) {
       const completeChildren = level.children.slice(0, -MIN_CHILDREN);
       level.children = level.children.slice(-MIN_CHILDREN);
-      level.bytes = branchBytes(level.children);
+      level.bytes = computeBranchBytes(level.children);
       level.waiting = false;
       this.closeBranch(depth, completeChildren);
       return;
     }
-    const bytes = level.bytes + childBytes(child);
+    const bytes = level.bytes + computeChildBytes(child);
     if (level.children.length > MIN_CHILDREN && bytes > this.pageSize) level.waiting = true;
     else level.bytes = bytes;
   }
 
   private closeBranch(depth: number, children: readonly Child[]): void {
     const { keyBytes, key } = children[0]!;
-    this.addChildAtDepth(depth + 1, { id: this.place(children, branchBytes(children)), keyBytes, key });
+    this.addChildAtDepth(depth + 1, {
+      id: this.place(children, computeBranchBytes(children)),
+      keyBytes,
+      key,
+    });
   }
 }
 
-function newLevel(): Level {
+function createLevel(): Level {
   return { children: [], bytes: PAGE_HEADER_BYTES, waiting: false };
 }
 
-function childBytes(child: Child): number {
+function computeChildBytes(child: Child): number {
   return BRANCH_ELEMENT_BYTES + child.keyBytes;
 }
 
-function branchBytes(children: readonly Child[]): number {
-  return children.reduce((bytes, child) => bytes + childBytes(child), PAGE_HEADER_BYTES);
+function computeBranchBytes(children: readonly Child[]): number {
+  return children.reduce((bytes, child) => bytes + computeChildBytes(child), PAGE_HEADER_BYTES);
 }

@@ -86,16 +86,16 @@ export class BoltPlanner {
     const { pageSize } = this;
     const entries = new TreePlanner(pageSize);
     for (const { name } of this.buckets) entries.addRow(name.length, BUCKET_HEADER_BYTES);
-    const top = relocateTree(FIRST_TREE_PAGE, entries.finish());
+    const rootTree = relocateTree(FIRST_TREE_PAGE, entries.finish());
     // The buckets' pages follow the top tree, whose length is known only now.
     const buckets: PlannedBucket[] = [];
-    let pageCount = top.endPage;
+    let pageCount = rootTree.endPage;
     for (const bucket of this.buckets) {
       const relocatedBucket = { ...bucket, ...relocateTree(pageCount, bucket) };
       buckets.push(relocatedBucket);
       pageCount = relocatedBucket.endPage;
     }
-    return { pageSize, size: pageCount * pageSize, pageCount, top, buckets };
+    return { pageSize, size: pageCount * pageSize, pageCount, top: rootTree, buckets };
   }
 
   private finishBucket(): void {

@@ -127,6 +127,6 @@ export class TreePacker {
  * it.
  */
 function mixSizeIntoHash(hash: number, size: number): number {
-  const h = Math.imul(hash ^ size, 0x9e37_79b1);
-  return h ^ (h >>> 15);
+  const mixedHash = Math.imul(hash ^ size, 0x9e37_79b1);
+  return mixedHash ^ (mixedHash >>> 15);
 }

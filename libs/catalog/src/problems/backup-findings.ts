@@ -10,22 +10,27 @@ export function* findBackupProblems(
   backups: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
-  const { latest, restorable, incomplete, revoked } = backups;
-  if (latest !== undefined) yield* findEtcdProblems(latest, backups);
+  const {
+    latest: latestSnapshot,
+    restorable: restorableSnapshot,
+    incomplete: incompleteSnapshots,
+    revoked,
+  } = backups;
+  if (latestSnapshot !== undefined) yield* findEtcdProblems(latestSnapshot, backups);
   yield* findRpoProblems(cluster, backups, now);
-  if (incomplete.length > 0)
+  if (incompleteSnapshots.length > 0)
     yield {
       code: 'backup.incomplete',
-      cause: `Snapshot ${formatList(incomplete, 1)} cannot be restored, because objects are missing or truncated.`,
+      cause: `Snapshot ${formatList(incompleteSnapshots, 1)} cannot be restored, because objects are missing or truncated.`,
       remedy: 'Take a new backup, and check the store.',
       action: 'back-up',
     };
   if (revoked.length > 0) yield describeRevokedKey(revoked);
-  if (latest?.proof === 'unproven' && !latest.isImport && restorable !== undefined)
+  if (latestSnapshot?.proof === 'unproven' && !latestSnapshot.isImport && restorableSnapshot !== undefined)
     yield {
       code: 'backup.unverified',
-      since: latest.time,
-      cause: `The newest snapshot, ${latest.id}, is unverified.`,
+      since: latestSnapshot.time,
+      cause: `The newest snapshot, ${latestSnapshot.id}, is unverified.`,
       remedy: 'Take a backup while a quorum of the members is reachable.',
       action: 'back-up',
     };
@@ -99,7 +104,7 @@ function* findRpoProblems(
 }
 
 function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
-  const { id, time: since, insteadOf, alarms, database } = latest;
+  const { id, time: snapshotTime, insteadOf, alarms, database } = latest;
   if (dataLoss !== undefined)
     yield {
       code: 'etcd.data-lost',
@@ -113,7 +118,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   else if (insteadOf !== undefined)
     yield {
       code: 'name.ambiguous',
-      since,
+      since: snapshotTime,
       cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${insteadOf}.`,
       remedy:
         'If the cluster was rebuilt, confirm that it is a new cluster. Otherwise give the other cluster a name of its own.',
@@ -122,7 +127,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   if (latest.proof === 'mismatch')
     yield {
       code: 'etcd.corrupt',
-      since,
+      since: snapshotTime,
       cause: `The etcd members held different data when snapshot ${id} was taken.`,
       remedy: 'Replace the corrupt member, and take a new backup.',
       action: 'back-up',
@@ -130,20 +135,21 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   if (alarms.length > 0)
     yield {
       code: 'etcd.alarm',
-      since,
+      since: snapshotTime,
       cause: `etcd had raised ${alarms.join(' and ')} when snapshot ${id} was taken.`,
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',
     };
-  if (isNearQuota(database)) yield { ...describeNearQuota(database), since };
+  if (isNearQuota(database)) yield { ...describeNearQuota(database), since: snapshotTime };
 }
 
 function describeNearQuota({ bytes, bytesInUse, quotaBytes, largestPrefixes = [] }: DatabaseUsage): Finding {
   const prefixes = largestPrefixes.map((each) => `${each.prefix} (${formatBytes(each.bytes)})`);
-  const largest = prefixes.length === 0 ? '' : ` The largest prefixes are ${asSentence(prefixes.join(', '))}`;
+  const largestPrefixesNote =
+    prefixes.length === 0 ? '' : ` The largest prefixes are ${asSentence(prefixes.join(', '))}`;
   return {
     code: 'etcd.near-quota',
-    cause: `etcd's database has ${formatBytes(bytes)}, ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}. At the quota, etcd rejects writes.${largest}`,
+    cause: `etcd's database has ${formatBytes(bytes)}, ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}. At the quota, etcd rejects writes.${largestPrefixesNote}`,
     remedy:
       bytesInUse < bytes / 2
         ? `Defragment the members with \`etcdctl defrag\`, because only ${formatBytes(bytesInUse)} is in use. Then take a new backup.`

@@ -42,7 +42,7 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
   const counts = Object.entries(kinds)
     .sort(([, a], [, b]) => b - a)
     .map(([kind, count]) => `${kind.replace(/^.*\//, '')}: ${count}`);
-  const others = namespaces.filter((name) => !deletedNamespaces.includes(name));
+  const otherNamespaces = namespaces.filter((name) => !deletedNamespaces.includes(name));
   const formatNamespaces = (names: readonly string[]): string =>
     `namespace${names.length === 1 ? '' : 's'} ${formatList(names)}`;
   const formatVerb = (count: number): string => (count === 1 ? 'was' : 'were');
@@ -51,7 +51,7 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
       `The ${formatNamespaces(deletedNamespaces)} ${formatVerb(deletedNamespaces.length)} deleted.`,
     deleted > 0 &&
       `${deleted} object${deleted === 1 ? '' : 's'} ${formatVerb(deleted)} deleted after revision ${revisionBefore} (${formatList(counts, 4)}).`,
-    others.length > 0 && `The ${formatNamespaces(others)} lost objects.`,
+    otherNamespaces.length > 0 && `The ${formatNamespaces(otherNamespaces)} lost objects.`,
   ];
   return {
     code: 'etcd.mass-deletion',
@@ -62,12 +62,12 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
       'If that was a mistake, restore the deleted objects or the whole cluster. Then acknowledge the deletion.',
     restorePoint: { revision: revisionBefore },
     action: 'acknowledge',
-    acknowledgement: massDeletionToken(deletion),
+    acknowledgement: buildMassDeletionToken(deletion),
   };
 }
 
 /** Further deletions in the following minutes extend a mass deletion, so its token includes the numbers of namespaces and keys. */
-export function massDeletionToken({
+export function buildMassDeletionToken({
   since,
   revisionBefore,
   deleted,
@@ -121,12 +121,12 @@ function* findChangeLogProblems(
         ? 'Continuous backup has stored nothing.'
         : `Continuous backup is too far behind, and at most ${formatDuration(maxLagMs)} is allowed. It has stored the changes up to ${formatTime(storedUntil)}.`,
     remedy: isOptional ? `${remedy} If it was stopped on purpose, acknowledge that.` : remedy,
-    ...(isOptional && { action: 'acknowledge', acknowledgement: followerToken(follower) }),
+    ...(isOptional && { action: 'acknowledge', acknowledgement: buildFollowerToken(follower) }),
   };
 }
 
 /** A follower that runs again and then stops needs a new acknowledgement. */
-export function followerToken({ storedUntil = '' }: FollowerEvidence): string {
+export function buildFollowerToken({ storedUntil = '' }: FollowerEvidence): string {
   return `follower/${storedUntil}`;
 }
 

@@ -20,23 +20,28 @@ export interface Health {
 export function assessHealth(list: ProblemList, { name, backups, policy }: ClusterEvidence): Health {
   const outageIds = listOutageIds(list, ({ endedAt }) => endedAt === undefined);
   // During an outage, the cluster shows the outage. Afterwards, it shows what it still has to catch up on.
-  const shown = list.problems.filter(
+  const visibleProblems = list.problems.filter(
     ({ clusters, causedBy, endedAt }) =>
       endedAt === undefined && !outageIds.has(causedBy) && clusters.includes(name),
   );
-  const problems = shown.filter(({ severity }) => severity === 'critical');
-  const warnings = shown.filter(({ severity }) => severity !== 'critical');
+  const problems = visibleProblems.filter(({ severity }) => severity === 'critical');
+  const warnings = visibleProblems.filter(({ severity }) => severity !== 'critical');
   if (problems[0] !== undefined)
     return { status: 'unhealthy', summary: problems[0].cause, problems, warnings };
-  const unconfirmed = list.unconfirmed.find(({ cluster }) => cluster === name);
-  if (unconfirmed !== undefined)
-    return { status: unconfirmed.status, summary: unconfirmed.reason, problems, warnings };
+  const unconfirmedCluster = list.unconfirmed.find(({ cluster }) => cluster === name);
+  if (unconfirmedCluster !== undefined)
+    return { status: unconfirmedCluster.status, summary: unconfirmedCluster.reason, problems, warnings };
   const { time, isImport } = backups!.restorable!;
   const age = formatDuration(Math.max(0, Date.parse(list.time) - Date.parse(time)));
-  const last = `The last ${isImport ? 'imported' : 'verified'} backup is ${age} old.`;
+  const lastBackupSentence = `The last ${isImport ? 'imported' : 'verified'} backup is ${age} old.`;
   return policy.rpoMs === undefined
-    ? { status: 'unscheduled', summary: `${last} No schedule or RPO is set.`, problems, warnings }
-    : { status: 'healthy', summary: last, problems, warnings };
+    ? {
+        status: 'unscheduled',
+        summary: `${lastBackupSentence} No schedule or RPO is set.`,
+        problems,
+        warnings,
+      }
+    : { status: 'healthy', summary: lastBackupSentence, problems, warnings };
 }
 
 /** Whether the list has an open problem of this kind for the cluster. */
@@ -55,8 +60,8 @@ const RPO_STATES: readonly (readonly [ProblemCode, RpoState])[] = [
 
 /** Whether the cluster was just added, and still has time for its first backup. */
 export function isAwaitingFirstBackup({ unconfirmed }: ProblemList, cluster: string): boolean {
-  const postponed = unconfirmed.find((each) => each.cluster === cluster)?.postponed ?? [];
-  return RPO_STATES.some(([code]) => postponed.includes(code));
+  const postponedCodes = unconfirmed.find((each) => each.cluster === cluster)?.postponed ?? [];
+  return RPO_STATES.some(([code]) => postponedCodes.includes(code));
 }
 
 /** What the list says about the RPO of a cluster whose store has been read. */
@@ -97,13 +102,16 @@ export function selectProblems(
   isSelected: (cluster: string) => boolean,
   includesUnknown: boolean,
 ): Problem[] {
-  const narrowed = problems.map((problem) => ({ ...problem, clusters: problem.clusters.filter(isSelected) }));
-  const selected = narrowed.filter(
+  const narrowedProblems = problems.map((problem) => ({
+    ...problem,
+    clusters: problem.clusters.filter(isSelected),
+  }));
+  const selectedProblems = narrowedProblems.filter(
     ({ clusters, hasUnknownClusters }) =>
       clusters.length > 0 || (includesUnknown && hasUnknownClusters === true),
   );
-  const ids = new Set(selected.flatMap(({ id, causedBy }) => [id, causedBy]));
-  return narrowed.filter(({ id }) => ids.has(id));
+  const ids = new Set(selectedProblems.flatMap(({ id, causedBy }) => [id, causedBy]));
+  return narrowedProblems.filter(({ id }) => ids.has(id));
 }
 
 /** The problems that make `status` and heartbeats fail. */
@@ -138,17 +146,17 @@ export interface ProblemLabels {
  */
 export function listProblemSamples(list: ProblemList): ProblemLabels[] {
   const outageIds = listOutageIds({ problems: [...list.problems, ...list.pending] }, () => true);
-  const byId = new Map(list.problems.map((problem) => [problem.id, problem]));
+  const problemsById = new Map(list.problems.map((problem) => [problem.id, problem]));
   const samples = list.problems.flatMap(({ id, code, severity, store = '', clusters, causedBy }) => {
-    const cause = causedBy === undefined ? undefined : byId.get(causedBy);
+    const cause = causedBy === undefined ? undefined : problemsById.get(causedBy);
     const isCovered =
       cause !== undefined && SEVERITIES.indexOf(cause.severity) <= SEVERITIES.indexOf(severity);
     if (outageIds.has(causedBy) || isCovered) return [];
-    const worst = outageIds.has(id)
+    const worstProblem = outageIds.has(id)
       ? list.problems.find((each) => [each.id, each.causedBy].includes(id))
       : undefined;
-    const cluster = worst === undefined && clusters.length === 1 ? clusters[0]! : '';
-    return [{ code, severity: worst?.severity ?? severity, store, cluster }];
+    const cluster = worstProblem === undefined && clusters.length === 1 ? clusters[0]! : '';
+    return [{ code, severity: worstProblem?.severity ?? severity, store, cluster }];
   });
   return [...new Map(samples.map((labels) => [JSON.stringify(labels), labels])).values()];
 }

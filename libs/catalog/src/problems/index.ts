@@ -1,9 +1,9 @@
 export { describeRevokedKey } from './backup-findings.ts';
 export {
-  followerToken,
+  buildFollowerToken,
   isAcknowledged,
   MASS_DELETION_OPEN_MS,
-  massDeletionToken,
+  buildMassDeletionToken,
 } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {

@@ -60,8 +60,8 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
 }
 
 function describeExpiringLocks(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
-  const [until] = locks.flatMap((lock) => lock.until ?? []).sort();
-  const hasExpired = until !== undefined && Date.parse(until) <= +now;
+  const [earliestExpiry] = locks.flatMap((lock) => lock.until ?? []).sort();
+  const hasExpired = earliestExpiry !== undefined && Date.parse(earliestExpiry) <= +now;
   const subject = `Object locks that protect the newest backups in the store ${store}`;
   const remedy = 'Run `etcd-kloset locks extend` every day.';
   return {
@@ -69,15 +69,15 @@ function describeExpiringLocks(store: string, locks: readonly ExpiringLock[], no
     severity: hasExpired ? 'error' : 'warning',
     clusters: locks.map(({ cluster }) => cluster),
     cause:
-      until === undefined
+      earliestExpiry === undefined
         ? `${subject} expire soon unless they were extended. That is unknown, because the credentials may not read locks.`
-        : `${subject} ${hasExpired ? 'have expired' : `expire at ${formatTime(until)}`}.`,
-    remedy: until === undefined ? `${remedy} Allow these credentials to read object locks.` : remedy,
+        : `${subject} ${hasExpired ? 'have expired' : `expire at ${formatTime(earliestExpiry)}`}.`,
+    remedy: earliestExpiry === undefined ? `${remedy} Allow these credentials to read object locks.` : remedy,
   };
 }
 
 function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generator<Finding> {
-  for (const { from, late, failed } of copies) {
+  for (const { from, late, failed: failedCopies } of copies) {
     if (late.length > 0)
       yield {
         code: 'copy.lagging',
@@ -86,7 +86,7 @@ function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generat
         cause: `Replication from the store ${from} to the store ${name} is further behind than replication.lagAfter allows.`,
         remedy: `Check that a storage writer serves the store ${name}.`,
       };
-    for (const { cluster, error } of failed)
+    for (const { cluster, error } of failedCopies)
       yield {
         code: 'copy.failed',
         subject: `${from}/${cluster}`,
@@ -129,7 +129,7 @@ export function* findServiceProblems(
   now: Date,
 ): Generator<Finding> {
   const { redisError, failingChannels = [], configurationError, reported = [] } = services;
-  const catchingUp = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
+  const catchUpFields = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
   if (redisError !== undefined)
     yield {
       code: redisError.code === 'redis.full' ? 'redis.full' : 'redis.unavailable',
@@ -142,14 +142,14 @@ export function* findServiceProblems(
     yield {
       code: 'redis.emptied',
       cause: 'Redis lost its data, including the running jobs. Clusters and backups are kept in the stores.',
-      ...catchingUp,
+      ...catchUpFields,
     };
   else if (previousTime !== undefined && +now - Date.parse(previousTime) > INTERRUPTION_MS)
     yield {
       code: 'api.interrupted',
       since: previousTime,
       cause: `The API scheduled no backups from ${formatTime(previousTime)} to ${formatTime(now.toISOString())}.`,
-      ...catchingUp,
+      ...catchUpFields,
     };
   yield* findUnservedQueues(services);
   if (services.hasFollower === false && laggingClusters.length > 0)

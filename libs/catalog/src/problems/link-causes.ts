@@ -33,19 +33,19 @@ const CATCH_UP_MS = 15 * 60_000;
  * @param candidates in the order of `PROBLEM_KINDS`
  */
 export function linkCauses(candidates: readonly Candidate[], options: LinkOptions): Problem[] {
-  const earlier = new Map(options.previous?.problems.map((problem) => [problem.id, problem]));
+  const previousProblemsById = new Map(options.previous?.problems.map((problem) => [problem.id, problem]));
   const explainedIds = new Set(
-    [...earlier.values(), ...(options.previous?.pending ?? [])]
+    [...previousProblemsById.values(), ...(options.previous?.pending ?? [])]
       .filter(({ severity }) => severity === 'info')
       .map(({ id }) => id),
   );
   const causes: Problem[] = [];
-  const linked = candidates.map((candidate): Problem => {
-    const before = earlier.get(candidate.problem.id);
+  const linkedProblems = candidates.map((candidate): Problem => {
+    const previousProblem = previousProblemsById.get(candidate.problem.id);
     const possibleCauses =
-      before !== undefined && before.causedBy === undefined
+      previousProblem !== undefined && previousProblem.causedBy === undefined
         ? []
-        : causes.filter((cause) => explains(cause, candidate, before, options));
+        : causes.filter((cause) => explainsProblem(cause, candidate, previousProblem, options));
     // A failure that persists is a better explanation than an outage that is over.
     const cause = possibleCauses.find(({ endedAt }) => endedAt === undefined) ?? possibleCauses[0];
     // A gap stays in the list for a while. If its cause was reported, it must not become an incident when the cause ends.
@@ -57,23 +57,26 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
     if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined) causes.push(problem);
     return problem;
   });
-  const consequences = Map.groupBy(linked, ({ causedBy }) => causedBy);
-  const open = linked.flatMap((problem) => {
+  const consequences = Map.groupBy(linkedProblems, ({ causedBy }) => causedBy);
+  const openProblems = linkedProblems.flatMap((problem) => {
     if (problem.endedAt === undefined) return [problem];
     // An interruption is noticed only afterwards, and its consequences only when the stores have been read again.
     const waitMs = problem.severity === 'info' ? CATCH_UP_MS : options.settleMs;
     if (+options.now - Date.parse(problem.endedAt) < waitMs) return [problem];
-    const remaining = consequences.get(problem.id)?.filter(({ severity }) => severity !== 'info') ?? [];
-    const clusters = [...new Set(remaining.flatMap((each) => each.clusters))];
-    return remaining.length === 0 ? [] : [{ ...problem, clusters, hasUnknownClusters: undefined }];
+    const remainingConsequences =
+      consequences.get(problem.id)?.filter(({ severity }) => severity !== 'info') ?? [];
+    const clusters = [...new Set(remainingConsequences.flatMap((each) => each.clusters))];
+    return remainingConsequences.length === 0
+      ? []
+      : [{ ...problem, clusters, hasUnknownClusters: undefined }];
   });
-  const openIds = new Set<string | undefined>(open.map(({ id }) => id));
-  return open.map((problem) =>
+  const openIds = new Set<string | undefined>(openProblems.map(({ id }) => id));
+  return openProblems.map((problem) =>
     openIds.has(problem.causedBy) ? problem : { ...problem, causedBy: undefined },
   );
 }
 
-function explains(
+function explainsProblem(
   cause: Problem,
   { problem, hasOwnCause, evidenceAt }: Candidate,
   before: Problem | undefined,
@@ -108,16 +111,16 @@ export interface Incident {
 
 /** The most serious incident first. The consequences of a pending problem are left out until it opens. */
 export function listIncidents({ problems }: Pick<ProblemList, 'problems'>): Incident[] {
-  const byCause = Map.groupBy(problems, ({ causedBy }) => causedBy);
-  return (byCause.get(undefined) ?? [])
+  const problemsByCause = Map.groupBy(problems, ({ causedBy }) => causedBy);
+  return (problemsByCause.get(undefined) ?? [])
     .map((problem): Incident => {
-      const consequences = byCause.get(problem.id) ?? [];
-      const all = [problem, ...consequences];
+      const consequences = problemsByCause.get(problem.id) ?? [];
+      const incidentProblems = [problem, ...consequences];
       return {
         problem,
         consequences,
-        severity: SEVERITIES.find((severity) => all.some((each) => each.severity === severity))!,
-        clusters: [...new Set(all.flatMap(({ clusters }) => clusters))],
+        severity: SEVERITIES.find((severity) => incidentProblems.some((each) => each.severity === severity))!,
+        clusters: [...new Set(incidentProblems.flatMap(({ clusters }) => clusters))],
       };
     })
     .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));

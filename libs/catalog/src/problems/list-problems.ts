@@ -28,12 +28,17 @@ interface Place {
 }
 
 export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }: ListOptions): ProblemList {
-  const earlier = new Map(
+  const previousProblemsById = new Map(
     [...(previous?.problems ?? []), ...(previous?.pending ?? [])].map((problem) => [problem.id, problem]),
   );
   const openIds = new Set(previous?.problems.map(({ id }) => id));
   const candidates = new Map<string, Candidate>();
-  const add = (finding: Finding, place: Place, clusters: readonly string[], hasUnknownClusters = false) => {
+  const addFinding = (
+    finding: Finding,
+    place: Place,
+    clusters: readonly string[],
+    hasUnknownClusters = false,
+  ) => {
     const { subject, hasOwnCause, ...fields } = finding;
     const id = buildProblemId(finding.code, place, subject);
     const problem: Problem = {
@@ -44,42 +49,43 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
       clusters: finding.clusters ?? clusters,
       hasUnknownClusters:
         finding.hasUnknownClusters ?? ((hasUnknownClusters && finding.clusters === undefined) || undefined),
-      since: earlier.get(id)?.since ?? finding.since ?? now.toISOString(),
+      since: previousProblemsById.get(id)?.since ?? finding.since ?? now.toISOString(),
     };
     candidates.set(id, { problem, hasOwnCause, evidenceAt: finding.since });
   };
 
-  const unconfirmed: UnconfirmedCluster[] = [];
+  const unconfirmedClusters: UnconfirmedCluster[] = [];
   for (const cluster of evidence.clusters) {
-    const place = { store: cluster.store, cluster: cluster.name };
+    const clusterLocation = { store: cluster.store, cluster: cluster.name };
     let startingReason: string | undefined;
-    const postponed: ProblemCode[] = [];
+    const postponedCodes: ProblemCode[] = [];
     for (const finding of findClusterProblems(cluster, now)) {
-      const isOpen = openIds.has(buildProblemId(finding.code, place, finding.subject));
+      const isOpen = openIds.has(buildProblemId(finding.code, clusterLocation, finding.subject));
       const reason = isOpen ? undefined : findStartingReason(finding, cluster, now);
-      if (reason === undefined) add(finding, place, [cluster.name]);
-      else postponed.push(finding.code);
+      if (reason === undefined) addFinding(finding, clusterLocation, [cluster.name]);
+      else postponedCodes.push(finding.code);
       startingReason ??= reason;
     }
     const unknownReason = findUnknownReason(cluster, evidence);
     const reason = unknownReason ?? startingReason;
     const status = unknownReason === undefined ? 'starting' : 'unknown';
-    if (reason !== undefined) unconfirmed.push({ cluster: cluster.name, status, reason, postponed });
+    if (reason !== undefined)
+      unconfirmedClusters.push({ cluster: cluster.name, status, reason, postponed: postponedCodes });
   }
   for (const store of evidence.stores) {
     const clusters = evidence.clusters.filter((each) => each.store === store.name).map(({ name }) => name);
     for (const finding of findStoreProblems(store, now))
-      add(finding, { store: store.name }, clusters, store.hasUnknownClusters);
+      addFinding(finding, { store: store.name }, clusters, store.hasUnknownClusters);
   }
   const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
   if (evidence.services !== undefined) {
     // A follower that can be acknowledged is a command, and not one of the services.
-    const lagging = [...candidates.values()].flatMap(({ problem }) =>
+    const laggingClusters = [...candidates.values()].flatMap(({ problem }) =>
       problem.code === 'change-log.lagging' && problem.acknowledgement === undefined ? problem.clusters : [],
     );
     const clusters = evidence.clusters.map(({ name }) => name);
-    for (const finding of findServiceProblems(evidence.services, lagging, previous?.time, now))
-      add(finding, {}, clusters, hasUnknownClusters);
+    for (const finding of findServiceProblems(evidence.services, laggingClusters, previous?.time, now))
+      addFinding(finding, {}, clusters, hasUnknownClusters);
   }
 
   const clustersByName = new Map(evidence.clusters.map((cluster) => [cluster.name, cluster]));
@@ -90,20 +96,20 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
       candidates.set(problem.id, { problem: { ...problem, endedAt: problem.endedAt ?? now.toISOString() } });
   }
 
-  const current = [...candidates.values()]
+  const currentCandidates = [...candidates.values()]
     .filter(({ problem }) => !isDismissed(problem, clustersByName.get(problem.clusters[0] ?? ''), now))
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
-  const linked = linkCauses(current, { now, previous, settleMs, clustersByName });
+  const linkedProblems = linkCauses(currentCandidates, { now, previous, settleMs, clustersByName });
   const isPending = (problem: Problem): boolean =>
     !openIds.has(problem.id) &&
     isSettling(problem, clustersByName.get(problem.clusters[0] ?? ''), +now, settleMs);
   return {
     time: now.toISOString(),
-    problems: linked
+    problems: linkedProblems
       .filter((problem) => !isPending(problem))
       .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity)),
-    pending: linked.filter(isPending),
-    unconfirmed,
+    pending: linkedProblems.filter(isPending),
+    unconfirmed: unconfirmedClusters,
     hasUnknownClusters,
   };
 }

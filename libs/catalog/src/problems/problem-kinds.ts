@@ -37,15 +37,15 @@ const STOPPED_SERVICES = [...DELAYED_WORK, 'worker.stopped', 'follower.stopped']
 /** The event of a cluster that cannot be restored within its RPO. */
 const OVERDUE = ['cluster.overdue'];
 
-function outage(title: string, events: readonly string[], explains = STOPPED_SERVICES): ProblemKind {
+function defineOutage(title: string, events: readonly string[], explains = STOPPED_SERVICES): ProblemKind {
   return { severity: 'critical', title, events, explains, isOutage: true, settles: true };
 }
 
-function interruption(title: string): ProblemKind {
+function defineInterruption(title: string): ProblemKind {
   return { severity: 'info', title, events: [], explains: STOPPED_SERVICES, isOutage: true };
 }
 
-function kind(
+function defineProblemKind(
   severity: Severity,
   title: string,
   events: readonly string[],
@@ -58,70 +58,79 @@ const RPO = { family: 'backup.rpo' };
 
 /** Every kind of problem. A kind precedes those that it explains, and problems of one severity are listed in this order. */
 export const PROBLEM_KINDS = {
-  'redis.unavailable': outage('Redis is unavailable', OVERDUE),
-  'redis.full': outage('Redis is full', OVERDUE),
-  'store.unavailable': outage('Store unavailable', ['store.unreachable']),
-  'store.full': outage('Store full', ['store.full']),
-  'redis.emptied': interruption('Redis lost its data'),
-  'api.interrupted': interruption('The API was not running'),
-  'worker.stopped': outage('No worker is running', OVERDUE, DELAYED_WORK),
-  'follower.stopped': outage('No follower is running', ['cluster.behind'], INTERRUPTED_CHANGE_LOG),
-  'etcd.data-lost': kind('critical', 'etcd lost its data', [...OVERDUE, 'cluster.mass-deletion'], {
-    explains: [...INTERRUPTED_CHANGE_LOG, 'retention.stopped'],
-  }),
-  'etcd.mass-deletion': kind('critical', 'Mass deletion', ['cluster.mass-deletion']),
-  'name.ambiguous': kind('critical', 'Ambiguous cluster name', OVERDUE, {
+  'redis.unavailable': defineOutage('Redis is unavailable', OVERDUE),
+  'redis.full': defineOutage('Redis is full', OVERDUE),
+  'store.unavailable': defineOutage('Store unavailable', ['store.unreachable']),
+  'store.full': defineOutage('Store full', ['store.full']),
+  'redis.emptied': defineInterruption('Redis lost its data'),
+  'api.interrupted': defineInterruption('The API was not running'),
+  'worker.stopped': defineOutage('No worker is running', OVERDUE, DELAYED_WORK),
+  'follower.stopped': defineOutage('No follower is running', ['cluster.behind'], INTERRUPTED_CHANGE_LOG),
+  'etcd.data-lost': defineProblemKind(
+    'critical',
+    'etcd lost its data',
+    [...OVERDUE, 'cluster.mass-deletion'],
+    {
+      explains: [...INTERRUPTED_CHANGE_LOG, 'retention.stopped'],
+    },
+  ),
+  'etcd.mass-deletion': defineProblemKind('critical', 'Mass deletion', ['cluster.mass-deletion']),
+  'name.ambiguous': defineProblemKind('critical', 'Ambiguous cluster name', OVERDUE, {
     explains: ['change-log.gap', 'retention.stopped'],
   }),
-  'backup.failed': kind('error', 'Backup failed', ['backup.failed'], {
+  'backup.failed': defineProblemKind('error', 'Backup failed', ['backup.failed'], {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
-  'backup.missing': kind('critical', 'No verified backup', OVERDUE, RPO),
-  'backup.predates-cluster': kind('critical', 'No backup of this cluster', OVERDUE, RPO),
-  'backup.in-the-future': kind('critical', 'Backup dated in the future', OVERDUE),
-  'backup.too-old': kind('critical', 'RPO missed', OVERDUE, RPO),
-  'backup.due': kind('warning', 'Backup late', ['cluster.due'], RPO),
-  'store.damaged': kind('critical', 'Damaged backups', ['store.damaged'], {
+  'backup.missing': defineProblemKind('critical', 'No verified backup', OVERDUE, RPO),
+  'backup.predates-cluster': defineProblemKind('critical', 'No backup of this cluster', OVERDUE, RPO),
+  'backup.in-the-future': defineProblemKind('critical', 'Backup dated in the future', OVERDUE),
+  'backup.too-old': defineProblemKind('critical', 'RPO missed', OVERDUE, RPO),
+  'backup.due': defineProblemKind('warning', 'Backup late', ['cluster.due'], RPO),
+  'store.damaged': defineProblemKind('critical', 'Damaged backups', ['store.damaged'], {
     explains: ['backup.incomplete', 'change-log.unusable', 'drill.failed', 'retention.stopped'],
   }),
-  'backup.incomplete': kind('critical', 'Incomplete backup', ['store.damaged']),
-  'backup.revoked-key': kind('critical', 'Revoked key in use', ['snapshot.found']),
-  'etcd.corrupt': kind('critical', 'Corrupt etcd member', ['backup.mismatch'], {
+  'backup.incomplete': defineProblemKind('critical', 'Incomplete backup', ['store.damaged']),
+  'backup.revoked-key': defineProblemKind('critical', 'Revoked key in use', ['snapshot.found']),
+  'etcd.corrupt': defineProblemKind('critical', 'Corrupt etcd member', ['backup.mismatch'], {
     explains: ['etcd.alarm', 'change-log.mismatch'],
   }),
-  'etcd.alarm': kind('critical', 'etcd alarm', ['backup.mismatch'], { explains: ['etcd.near-quota'] }),
-  'change-log.unusable': kind('critical', 'Change log unusable', ['cluster.gap'], {
+  'etcd.alarm': defineProblemKind('critical', 'etcd alarm', ['backup.mismatch'], {
+    explains: ['etcd.near-quota'],
+  }),
+  'change-log.unusable': defineProblemKind('critical', 'Change log unusable', ['cluster.gap'], {
     explains: ['change-log.gap'],
   }),
-  'change-log.mismatch': kind('critical', 'Change log differs from etcd', ['backup.mismatch'], {
+  'change-log.mismatch': defineProblemKind('critical', 'Change log differs from etcd', ['backup.mismatch'], {
     family: 'etcd.corrupt',
   }),
-  'change-log.lagging': kind('critical', 'Continuous backup behind', ['cluster.behind'], {
+  'change-log.lagging': defineProblemKind('critical', 'Continuous backup behind', ['cluster.behind'], {
     explains: ['change-log.gap'],
   }),
-  'drill.failed': kind('critical', 'Drill failed', ['drill.failed']),
-  'cluster.left-out': kind('critical', 'Cluster is not backed up', OVERDUE),
-  'store.endangered': kind('critical', 'Harmful lifecycle rules', ['store.endangered']),
-  'copy.lagging': kind('error', 'Replication behind', ['copy.lagging']),
-  'restore.failed': kind('error', 'Restore failed', []),
-  'restore.stuck': kind('error', 'Restore stuck', []),
-  'restore.refused': kind('warning', 'Restore refused', []),
-  'backup.unverified': kind('warning', 'Backup unverified', ['backup.unproven']),
-  'etcd.near-quota': kind('warning', 'Database near its quota', []),
-  'certificate.expiring': kind('warning', 'Client certificate expires', []),
-  'lock.expiring': kind('warning', 'Object locks expire', ['store.endangered']),
-  'host-files.missing': kind('warning', 'Host files are not backed up', []),
-  'schedule.too-slow': kind('warning', 'Schedule cannot meet the RPO', ['cluster.due']),
-  'retention.stopped': kind('warning', 'Retention stopped', ['retention.stopped']),
-  'change-log.gap': kind('warning', 'Gap in the change log', ['cluster.gap'], { settles: true }),
-  'drill.overdue': kind('warning', 'Drill overdue', ['drill.failed']),
-  'copy.failed': kind('warning', 'Replication failed', ['copy.failed']),
-  'maintenance.failed': kind('warning', 'Maintenance failed', []),
-  'request.refused': kind('warning', 'Backup request refused', ['request.refused']),
-  'thaw.failed': kind('warning', 'Retrieval from cold storage failed', ['thaw.failed']),
-  'channel.failing': kind('warning', 'Notifications are not delivered', ['webhook.dead'], { settles: true }),
-  'configuration.invalid': kind('warning', 'Invalid configuration', []),
-  'schedule.paused': kind('info', 'Schedule paused', []),
+  'drill.failed': defineProblemKind('critical', 'Drill failed', ['drill.failed']),
+  'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up', OVERDUE),
+  'store.endangered': defineProblemKind('critical', 'Harmful lifecycle rules', ['store.endangered']),
+  'copy.lagging': defineProblemKind('error', 'Replication behind', ['copy.lagging']),
+  'restore.failed': defineProblemKind('error', 'Restore failed', []),
+  'restore.stuck': defineProblemKind('error', 'Restore stuck', []),
+  'restore.refused': defineProblemKind('warning', 'Restore refused', []),
+  'backup.unverified': defineProblemKind('warning', 'Backup unverified', ['backup.unproven']),
+  'etcd.near-quota': defineProblemKind('warning', 'Database near its quota', []),
+  'certificate.expiring': defineProblemKind('warning', 'Client certificate expires', []),
+  'lock.expiring': defineProblemKind('warning', 'Object locks expire', ['store.endangered']),
+  'host-files.missing': defineProblemKind('warning', 'Host files are not backed up', []),
+  'schedule.too-slow': defineProblemKind('warning', 'Schedule cannot meet the RPO', ['cluster.due']),
+  'retention.stopped': defineProblemKind('warning', 'Retention stopped', ['retention.stopped']),
+  'change-log.gap': defineProblemKind('warning', 'Gap in the change log', ['cluster.gap'], { settles: true }),
+  'drill.overdue': defineProblemKind('warning', 'Drill overdue', ['drill.failed']),
+  'copy.failed': defineProblemKind('warning', 'Replication failed', ['copy.failed']),
+  'maintenance.failed': defineProblemKind('warning', 'Maintenance failed', []),
+  'request.refused': defineProblemKind('warning', 'Backup request refused', ['request.refused']),
+  'thaw.failed': defineProblemKind('warning', 'Retrieval from cold storage failed', ['thaw.failed']),
+  'channel.failing': defineProblemKind('warning', 'Notifications are not delivered', ['webhook.dead'], {
+    settles: true,
+  }),
+  'configuration.invalid': defineProblemKind('warning', 'Invalid configuration', []),
+  'schedule.paused': defineProblemKind('info', 'Schedule paused', []),
 } as const;
 
 export type ProblemCode = keyof typeof PROBLEM_KINDS;

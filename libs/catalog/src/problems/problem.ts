@@ -90,10 +90,10 @@ export function formatRecoveryCommand(
   storeAddress = 'STORE',
 ): string | undefined {
   if (restorePoint === undefined || cluster === undefined) return undefined;
-  const place = { store: storeAddress, cluster };
+  const clusterLocation = { store: storeAddress, cluster };
   return 'snapshot' in restorePoint
-    ? suggestCommand('recover', [restorePoint.snapshot], { ...place, time: 'now' })
-    : suggestCommand('recover', ['latest'], { ...place, revision: String(restorePoint.revision) });
+    ? suggestCommand('recover', [restorePoint.snapshot], { ...clusterLocation, time: 'now' })
+    : suggestCommand('recover', ['latest'], { ...clusterLocation, revision: String(restorePoint.revision) });
 }
 
 /** Introduces a recovery command with what its reader must add, because a problem knows neither the key nor the hosts. */
@@ -103,8 +103,8 @@ export function describeRecoveryCommand(command: string): string {
 
 /** The first few items, and the number of the others. */
 export function formatList(items: readonly string[], limit = 5): string {
-  const shown = items.slice(0, limit).join(', ');
-  return items.length > limit ? `${shown} and ${items.length - limit} more` : shown;
+  const shownText = items.slice(0, limit).join(', ');
+  return items.length > limit ? `${shownText} and ${items.length - limit} more` : shownText;
 }
 
 /** Ends a text with a full stop, unless it has one. */

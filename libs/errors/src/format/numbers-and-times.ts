@@ -4,14 +4,14 @@ const SIZE_UNITS = ['kB', 'MB', 'GB', 'TB', 'PB'] as const;
 
 export function formatBytes(bytes: number): string {
   if (bytes < 1000) return `${bytes} B`;
-  let scaled = bytes;
+  let scaledValue = bytes;
   let unit = -1;
   do {
-    scaled /= 1000;
+    scaledValue /= 1000;
     unit++;
     // 999,950 would be printed as 1000.0 of the smaller unit.
-  } while (scaled >= 999.95 && unit < SIZE_UNITS.length - 1);
-  return `${scaled.toFixed(1)} ${SIZE_UNITS[unit]!}`;
+  } while (scaledValue >= 999.95 && unit < SIZE_UNITS.length - 1);
+  return `${scaledValue.toFixed(1)} ${SIZE_UNITS[unit]!}`;
 }
 
 export function formatCount(count: number): string {

@@ -9,13 +9,16 @@ interface Column {
 /** Formats a header line and rows, with columns two spaces apart. */
 export function formatTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const widths = columns.map(({ title }, at) =>
-    Math.max(displayWidth(title), ...rows.map((row) => displayWidth(toSingleLine(row[at] ?? '')))),
+    Math.max(
+      computeDisplayWidth(title),
+      ...rows.map((row) => computeDisplayWidth(toSingleLine(row[at] ?? ''))),
+    ),
   );
   const formatRow = (cells: readonly string[]): string =>
     columns
       .map(({ right = false }, at) => {
         const cell = toSingleLine(cells[at] ?? '');
-        const padding = ' '.repeat(widths[at]! - displayWidth(cell));
+        const padding = ' '.repeat(widths[at]! - computeDisplayWidth(cell));
         return right ? padding + cell : cell + padding;
       })
       .join('  ')
@@ -28,12 +31,12 @@ export function formatFields(
   fields: readonly (readonly [name: string, value: string | undefined])[],
 ): string {
   const shownFields = fields.filter((field): field is readonly [string, string] => field[1] !== undefined);
-  const width = Math.max(0, ...shownFields.map(([name]) => displayWidth(name)));
+  const width = Math.max(0, ...shownFields.map(([name]) => computeDisplayWidth(name)));
   return shownFields
     .map(([name, text]) => {
       // Continuation lines are indented to the value column, so that they cannot be mistaken for fields.
       const lines = text.replace(/\n\s*/g, `\n${' '.repeat(width + 4)}`);
-      return `  ${name}${' '.repeat(width - displayWidth(name))}  ${lines}`;
+      return `  ${name}${' '.repeat(width - computeDisplayWidth(name))}  ${lines}`;
     })
     .join('\n');
 }
@@ -44,6 +47,6 @@ function toSingleLine(text: string): string {
 }
 
 /** Counts code points except zero-width joiners, which is accurate enough for cluster names. */
-function displayWidth(text: string): number {
+function computeDisplayWidth(text: string): number {
   return Array.from(text.replace(/[\u200c\u200d]/g, '')).length;
 }

@@ -71,8 +71,10 @@ export class Session {
     settings: CallSettings = {},
   ): Promise<Response> {
     const endpoints = new Set([this.preferred ?? [], this.#endpoints].flat());
-    const inOrder = sortByResponsiveness([...endpoints]);
-    return tryEachEndpoint(action, inOrder, (endpoint) => this.call(endpoint, method, request, settings));
+    const sortedEndpoints = sortByResponsiveness([...endpoints]);
+    return tryEachEndpoint(action, sortedEndpoints, (endpoint) =>
+      this.call(endpoint, method, request, settings),
+    );
   }
 
   /** Runs `work` again with a new token or the current client certificate if the endpoint refuses the old one. */
@@ -102,12 +104,12 @@ export class Session {
    * member that rejected the token is preferred.
    */
   #renewToken(refusingEndpoint?: Endpoint): Promise<void> {
-    const endpointPriority = (endpoint: Endpoint): number =>
+    const getEndpointPriority = (endpoint: Endpoint): number =>
       (endpoint.secure ? 0 : 2) + (endpoint === refusingEndpoint ? 0 : 1);
-    const inOrder = sortByResponsiveness(this.#endpoints).toSorted(
-      (one, other) => endpointPriority(one) - endpointPriority(other),
+    const sortedEndpoints = sortByResponsiveness(this.#endpoints).toSorted(
+      (one, other) => getEndpointPriority(one) - getEndpointPriority(other),
     );
-    this.#renewal ??= this.#askForToken(inOrder).finally(() => (this.#renewal = undefined));
+    this.#renewal ??= this.#askForToken(sortedEndpoints).finally(() => (this.#renewal = undefined));
     return this.#renewal;
   }
 
@@ -162,8 +164,8 @@ async function tryEachEndpoint<Result>(
 }
 
 function sortByResponsiveness(endpoints: readonly Endpoint[]): Endpoint[] {
-  const rank = ({ answers }: Endpoint) => (answers === undefined ? 1 : answers ? 0 : 2);
-  return endpoints.toSorted((one, other) => rank(one) - rank(other));
+  const rankByResponsiveness = ({ answers }: Endpoint) => (answers === undefined ? 1 : answers ? 0 : 2);
+  return endpoints.toSorted((one, other) => rankByResponsiveness(one) - rankByResponsiveness(other));
 }
 
 function needsNewToken(error: unknown): boolean {

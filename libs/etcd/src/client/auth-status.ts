@@ -1,5 +1,5 @@
 import { type Session } from './auth-session.ts';
-import { decodeHeader, emptyHeader, type Method, type WithHeader } from './wire/messages.ts';
+import { decodeHeader, createEmptyHeader, type Method, type WithHeader } from './wire/messages.ts';
 import { encodeMessage, readFields } from './wire/protobuf.ts';
 
 export interface AuthStatus {
@@ -56,7 +56,7 @@ const AUTH_STATUS: Method<undefined, WithHeader & Omit<AuthStatus, 'users'>> = {
   path: '/etcdserverpb.Auth/AuthStatus',
   encode: () => encodeMessage([]),
   decode(message) {
-    const response = { header: emptyHeader(), enabled: false, revision: 0 };
+    const response = { header: createEmptyHeader(), enabled: false, revision: 0 };
     readFields(message, {
       varint(field, value) {
         if (field === 2) response.enabled = value !== 0n;
@@ -80,7 +80,7 @@ function defineListMethod(path: string): ListMethod {
     maxResponseBytes: 16 * 1024 * 1024,
     encode: () => encodeMessage([]),
     decode(message) {
-      const response = { header: emptyHeader(), names: [] as string[] };
+      const response = { header: createEmptyHeader(), names: [] as string[] };
       readFields(message, {
         bytes(field, value) {
           if (field === 1) response.header = decodeHeader(value);

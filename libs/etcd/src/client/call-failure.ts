@@ -141,12 +141,12 @@ interface FailedCall {
 
 /** Converts the gRPC status of a failed call into an `EtcdError`. */
 export function describeCallFailure(status: GrpcStatus, { endpoint, timeoutMs }: FailedCall): EtcdError {
-  const meaning =
+  const classification =
     BY_TEXT.find(([text]) => status.details.includes(text))?.[1] ?? classifyStatus(status, timeoutMs);
-  return new EtcdError(meaning.code, `${endpoint} ${meaning.description}.`, {
-    advice: meaning.advice,
-    retryable: meaning.retryable ?? false,
-    context: { endpoint, reason: meaning.reason },
+  return new EtcdError(classification.code, `${endpoint} ${classification.description}.`, {
+    advice: classification.advice,
+    retryable: classification.retryable ?? false,
+    context: { endpoint, reason: classification.reason },
     cause: status.details === '' ? undefined : new Error(`gRPC status ${status.code}: ${status.details}`),
   });
 }

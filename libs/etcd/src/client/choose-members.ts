@@ -16,14 +16,14 @@ export async function rankSnapshotSources(client: EtcdClient): Promise<RankedMem
 }
 
 async function readMemberStatus(client: EtcdClient, member: Member): Promise<MemberView> {
-  return { member, status: await valueOrError(client.status(member)) };
+  return { member, status: await catchEtcdError(client.status(member)) };
 }
 
 function readAlarms(client: EtcdClient): Promise<Alarm[] | EtcdError> {
-  return valueOrError(client.alarms());
+  return catchEtcdError(client.alarms());
 }
 
-async function valueOrError<Value extends MemberStatus | Alarm[]>(
+async function catchEtcdError<Value extends MemberStatus | Alarm[]>(
   request: Promise<Value>,
 ): Promise<Value | EtcdError> {
   try {

@@ -100,9 +100,9 @@ export class EtcdClient {
     const { members } = await this.#requestMemberList();
     // A grpc-proxy lists itself, and other proxies, with the id 0.
     if (members.length > 0 && members.every(({ id }) => id === 0n)) return [GRPC_PROXY];
-    const listed = members.map(({ id, ...member }) => ({ id: formatId(id), ...member }));
-    this.#directory.members = listed;
-    return [...listed];
+    const listedMembers = members.map(({ id, ...member }) => ({ id: formatId(id), ...member }));
+    this.#directory.members = listedMembers;
+    return [...listedMembers];
   }
 
   /** Adds a non-voting member. Needs a quorum. */
@@ -176,18 +176,22 @@ export class EtcdClient {
    * @param to a revision that the cluster has reached; it is returned if etcd has compacted beyond it
    */
   async oldestRevision(from: number, to: number): Promise<number> {
-    let [least, most] = [from, to];
-    for (let revision = from; least < most; revision = Math.floor((least + most) / 2)) {
+    let [lowRevision, highRevision] = [from, to];
+    for (
+      let revision = from;
+      lowRevision < highRevision;
+      revision = Math.floor((lowRevision + highRevision) / 2)
+    ) {
       const query = { key: ANY_KEY, revision: BigInt(revision), keysOnly: true };
       try {
         await this.#session.callAny('read a revision', RANGE, query, { requireLeader: true });
-        most = revision;
+        highRevision = revision;
       } catch (error) {
         if (!(error instanceof EtcdError) || error.code !== 'etcd.compacted') throw error;
-        least = revision + 1;
+        lowRevision = revision + 1;
       }
     }
-    return least;
+    return lowRevision;
   }
 
   /** Counts the keys at `revision`, or at the current revision if that is 0. Needs a quorum. */
@@ -347,22 +351,30 @@ export class EtcdClient {
     const { endpoint } = await unlessCancelled(this.#callMember(member, STATUS, undefined), options.signal);
     return this.#session.withToken(endpoint, async (token) => {
       const call = await endpoint.startStreamingCall(SNAPSHOT_PATH, Buffer.alloc(0), { token });
-      const describe = (status: GrpcStatus) => endpoint.toEtcdError(status);
-      return readSnapshot({ ...call, endpoint: endpoint.address.text, describe }, onBlob, options);
+      const describeStatus = (status: GrpcStatus) => endpoint.toEtcdError(status);
+      return readSnapshot(
+        { ...call, endpoint: endpoint.address.text, describe: describeStatus },
+        onBlob,
+        options,
+      );
     });
   }
 
   /** Watches all keys from a revision on. See {@link watchCluster}. */
   watch(options: WatchOptions): AsyncGenerator<WatchedRevision, void, undefined> {
-    const start = async (member: Member, request: Buffer): Promise<WatchCall> => {
+    const startMemberWatch = async (member: Member, request: Buffer): Promise<WatchCall> => {
       const { endpoint, call } = await this.#startWatch(member, request);
       this.#session.preferred = endpoint;
       this.#directory.closeIfIdle();
       return call;
     };
-    const revision = () => this.linearizableRevision();
+    const readRevision = () => this.linearizableRevision();
     const watch = (member: Member, rest: MemberWatchOptions) =>
-      watchMember((from) => start(member, encodeWatchRequest(from, rest.fragments === true)), revision, rest);
+      watchMember(
+        (from) => startMemberWatch(member, encodeWatchRequest(from, rest.fragments === true)),
+        readRevision,
+        rest,
+      );
     return watchCluster({ members: () => rankSnapshotSources(this), watch }, options);
   }
 
@@ -429,9 +441,9 @@ export class EtcdClient {
 }
 
 function toStatus({ address }: Endpoint, response: StatusResponse): MemberStatus {
-  const { header, dbSize, dbSizeInUse, leader, ...rest } = response;
+  const { header, dbSize, dbSizeInUse, leader, ...otherFields } = response;
   return {
-    ...rest,
+    ...otherFields,
     memberId: formatId(header.memberId),
     revision: header.revision,
     endpoint: address.text,

@@ -1,7 +1,7 @@
 import { EtcdClient } from './client.ts';
 import { type EndpointSettings, type EtcdConnection } from './connection-settings.ts';
 import { Endpoint } from './endpoint.ts';
-import { addressKey, parseEndpoint } from './endpoint-address.ts';
+import { buildAddressKey, parseEndpoint } from './endpoint-address.ts';
 import { EndpointFilter } from './endpoint-filter.ts';
 import { EtcdError } from './etcd-error.ts';
 import { MemberDirectory } from './member-directory.ts';
@@ -19,17 +19,19 @@ const HASH_TIMEOUT_MS = 120_000;
  * @throws EtcdError that names each endpoint and why it failed
  */
 export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClient> {
-  const closing = new AbortController();
-  const received = new ReceivedBytes();
+  const closeController = new AbortController();
+  const receivedBytes = new ReceivedBytes();
   const settings: EndpointSettings = {
-    received,
+    received: receivedBytes,
     tls: connection.tls,
     filter: connection.allowedEndpoints && new EndpointFilter(connection.allowedEndpoints),
     dialTimeoutMs: connection.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
     commandTimeoutMs: connection.commandTimeoutMs ?? COMMAND_TIMEOUT_MS,
     windowBytes: connection.windowBytes,
     signal:
-      connection.signal === undefined ? closing.signal : AbortSignal.any([closing.signal, connection.signal]),
+      connection.signal === undefined
+        ? closeController.signal
+        : AbortSignal.any([closeController.signal, connection.signal]),
   };
   const endpoints = createEndpoints(connection, settings);
   // Load the TLS files early, so that a bad file is reported even if no endpoint is reachable.
@@ -40,7 +42,7 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
     onlyGiven: connection.onlyEndpoints ?? false,
   });
   const close = () => {
-    closing.abort();
+    closeController.abort();
     directory.close();
   };
   try {
@@ -48,7 +50,7 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
     await session.authenticate();
     return new EtcdClient(clusterId, session, directory, {
       hashTimeoutMs: connection.hashTimeoutMs ?? HASH_TIMEOUT_MS,
-      received,
+      received: receivedBytes,
       close,
     });
   } catch (error) {
@@ -60,17 +62,17 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
 function createEndpoints({ endpoints }: EtcdConnection, settings: EndpointSettings): Endpoint[] {
   const addresses = endpoints.map(parseEndpoint);
   const someSecure = addresses.some(({ secure }) => secure === true);
-  const byAddress = new Map(
+  const endpointsByAddress = new Map(
     addresses.map((address) => [
-      addressKey(address),
+      buildAddressKey(address),
       // If any endpoint uses https://, endpoints without a scheme use TLS too.
       new Endpoint({ ...address, secure: address.secure ?? (someSecure || undefined) }, settings),
     ]),
   );
-  if (byAddress.size === 0) {
+  if (endpointsByAddress.size === 0) {
     throw new EtcdError('etcd.bad-endpoint', 'No endpoint is given.', {
       advice: 'Give at least one, such as 127.0.0.1:2379 (--endpoints).',
     });
   }
-  return [...byAddress.values()];
+  return [...endpointsByAddress.values()];
 }

@@ -145,13 +145,13 @@ function createCloseAndResolve(
   socket: Socket,
   resolve: (answer: boolean) => void,
 ): (answer: boolean) => void {
-  const settle = (answer: boolean) => {
+  const closeAndResolve = (answer: boolean) => {
     socket.destroy();
     resolve(answer);
   };
-  socket.setTimeout(PROBE_TIMEOUT_MS, () => settle(false));
-  socket.once('close', () => settle(false));
-  return settle;
+  socket.setTimeout(PROBE_TIMEOUT_MS, () => closeAndResolve(false));
+  socket.once('close', () => closeAndResolve(false));
+  return closeAndResolve;
 }
 
 /** The details of a failed TLS connection that error messages need. */
@@ -249,9 +249,9 @@ function wrongNameError(error: NodeJS.ErrnoException, attempt: TlsAttempt): Etcd
 }
 
 function unknownCaError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
-  const trusted = attempt.caFile ?? "this system's certificate authorities";
+  const trustSource = attempt.caFile ?? "this system's certificate authorities";
   return tlsFailureError('unknown-ca', error, attempt, {
-    description: `presents a certificate that ${trusted} did not sign (${stripNodeHint(error)})`,
+    description: `presents a certificate that ${trustSource} did not sign (${stripNodeHint(error)})`,
     advice: "Give the CA that signed the members' certificates (--cacert).",
   });
 }

@@ -4,7 +4,7 @@ import net, { type Socket } from 'node:net';
 import tls from 'node:tls';
 import { cancelledError, type EndpointSettings, type EtcdTls } from './connection-settings.ts';
 import { diagnoseDialFailure, type DialStage, dialTimeoutError } from './dial-failure.ts';
-import { addressKey, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
+import { buildAddressKey, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
 import { loadHttp2 } from './lazy-http-modules.ts';
 import { loadSecureContext } from './tls-files.ts';
@@ -36,7 +36,7 @@ export async function dial(
   >,
 ): Promise<ClientHttp2Session> {
   const { dialTimeoutMs, windowBytes = WINDOW_BYTES, signal } = settings;
-  const admitted = settings.filter?.requireAllowed(address);
+  const admissionCheck = settings.filter?.requireAllowed(address);
   const secureContext = settings.tls && (await loadSecureContext(settings.tls));
   if (signal.aborted) throw cancelledError(signal);
 
@@ -45,12 +45,12 @@ export async function dial(
   const end = Promise.withResolvers<never>();
   end.promise.catch(() => undefined);
   const raceWithFailure = <Result>(step: Promise<Result>) => Promise.race([step, end.promise]);
-  const abort = () => end.reject(cancelledError(signal));
-  signal.addEventListener('abort', abort, { once: true });
+  const onAbort = () => end.reject(cancelledError(signal));
+  signal.addEventListener('abort', onAbort, { once: true });
   const timer = setTimeout(() => end.reject(dialTimeoutError(address, stage, dialTimeoutMs)), dialTimeoutMs);
 
   const socket = net.connect({
-    ...admitted,
+    ...admissionCheck,
     host: address.host,
     port: address.port,
     noDelay: true,
@@ -68,7 +68,7 @@ export async function dial(
     stage = 'connected';
     let transport = socket;
     if (settings.tls !== undefined) {
-      transport = tls.connect({ socket, secureContext, ...handshakeOptions(address, settings.tls) });
+      transport = tls.connect({ socket, secureContext, ...buildHandshakeOptions(address, settings.tls) });
       transport.on('error', recordError);
       await raceWithFailure(waitForEvent(transport, 'secureConnect'));
       stage = 'secured';
@@ -85,12 +85,12 @@ export async function dial(
     throw await diagnoseDialFailure(cause ?? (error as Error), address, stage, settings.tls);
   } finally {
     clearTimeout(timer);
-    signal.removeEventListener('abort', abort);
+    signal.removeEventListener('abort', onAbort);
   }
 }
 
 /** The TLS options that verify a member's identity. */
-export function handshakeOptions(address: EndpointAddress, settings: EtcdTls): tls.ConnectionOptions {
+export function buildHandshakeOptions(address: EndpointAddress, settings: EtcdTls): tls.ConnectionOptions {
   const name = settings.serverName ?? hostWithoutZone(address);
   return {
     // RFC 6066 does not allow IP addresses as server names.
@@ -108,7 +108,7 @@ function openSession(
   windowBytes: number,
 ): ClientHttp2Session {
   const session = loadHttp2().connect(
-    `${scheme}://${addressKey({ ...address, host: hostWithoutZone(address) })}`,
+    `${scheme}://${buildAddressKey({ ...address, host: hostWithoutZone(address) })}`,
     {
       createConnection: () => transport,
       settings: { initialWindowSize: windowBytes, enablePush: false },

@@ -21,8 +21,8 @@ const HOST_NAME = /^[a-z0-9_](?:[a-z0-9_.-]*[a-z0-9_.])?$/i;
 export function parseEndpoint(endpointText: string): EndpointAddress {
   // Docker keeps quotes from environment files, so the first and last endpoint of a list may each have one.
   const text = endpointText.trim().replaceAll(/^["']|["']$/g, '');
-  const [, scheme, rest = ''] = SHAPE.exec(text) ?? [];
-  if (rest.includes('@')) {
+  const [, scheme, remainingText = ''] = SHAPE.exec(text) ?? [];
+  if (remainingText.includes('@')) {
     throw badEndpointError(
       'An endpoint contains a user name or password.',
       'Give the user and password separately, not in the endpoint.',
@@ -31,17 +31,17 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
   if (text.includes(',')) {
     throw badEndpointError(`"${text}" is a list of endpoints, not one.`, 'Give each endpoint separately.');
   }
-  const secure = isTlsScheme(scheme?.toLowerCase(), text);
-  if (net.isIPv6(rest)) {
+  const usesTls = isTlsScheme(scheme?.toLowerCase(), text);
+  if (net.isIPv6(remainingText)) {
     throw badEndpointError(
       `The endpoint "${text}" is an IPv6 address without brackets.`,
       `Write [ADDRESS]:PORT, for example [::1]:2379.`,
     );
   }
-  const [, bracketed, plain, digits, trailingText] = HOST_AND_PORT.exec(rest) ?? [];
-  const host = bracketed?.replace(ZONE, '%$1') ?? plain ?? '';
+  const [, bracketedHost, plainHost, digits, trailingText] = HOST_AND_PORT.exec(remainingText) ?? [];
+  const host = bracketedHost?.replace(ZONE, '%$1') ?? plainHost ?? '';
   const isHost =
-    bracketed === undefined
+    bracketedHost === undefined
       ? HOST_NAME.test(host)
       : // Brackets belong around IPv6 addresses; etcdctl takes them around others too.
         net.isIP(host) !== 0;
@@ -70,11 +70,11 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
       'Ports go from 1 to 65535.',
     );
   }
-  return { text, host, port, secure };
+  return { text, host, port, secure: usesTls };
 }
 
 /** Normalises an address, so that different spellings of it compare as equal. */
-export function addressKey({ host, port }: EndpointAddress): string {
+export function buildAddressKey({ host, port }: EndpointAddress): string {
   const [address, zone] = host.split('%');
   // Interface names are case-sensitive.
   const normalizedHost = zone === undefined ? host.toLowerCase() : `${address!.toLowerCase()}%${zone}`;

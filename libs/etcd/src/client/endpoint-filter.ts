@@ -50,7 +50,7 @@ export class EndpointFilter {
    */
   requireAllowed(address: EndpointAddress): { readonly lookup?: LookupFunction } {
     if (!this.allows(address)) throw this.#notAllowedError(address, 'is not an allowed endpoint');
-    if (serviceNamespace(address.host) === undefined) return {};
+    if (getServiceNamespace(address.host) === undefined) return {};
     return {
       lookup: (_host, { all }, done) => {
         this.#resolveService(address).then(
@@ -73,9 +73,11 @@ export class EndpointFilter {
     const addresses = await this.#resolver.lookup(host);
     for (const { address: ip } of addresses) {
       if (this.allows({ host: ip, port })) continue;
-      const services = (await this.#reverseLookup(ip)).filter((name) => serviceNamespace(name) !== undefined);
+      const services = (await this.#reverseLookup(ip)).filter(
+        (name) => getServiceNamespace(name) !== undefined,
+      );
       const isAllowed = (name: string): boolean =>
-        serviceNamespace(name) === serviceNamespace(host) ||
+        getServiceNamespace(name) === getServiceNamespace(host) ||
         [name, name.replace(/\.svc\..*$/, '.svc')].some((each) => this.allows({ host: each, port }));
       if (services.length > 0 && !services.some(isAllowed))
         throw this.#notAllowedError(address, 'resolves to a Service in another namespace');
@@ -119,8 +121,8 @@ const WITH_PORT = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/;
 const NAME_PATTERN = /^(?:[a-z0-9_*-]+\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$/;
 
 function parsePattern(pattern: string): Matcher | undefined {
-  const [, bracketed, plain, port] = WITH_PORT.exec(pattern) ?? [];
-  const matchesHost = parseHostPattern(normalizeName(bracketed ?? plain ?? pattern));
+  const [, bracketedHost, plainHost, port] = WITH_PORT.exec(pattern) ?? [];
+  const matchesHost = parseHostPattern(normalizeName(bracketedHost ?? plainHost ?? pattern));
   if (matchesHost === undefined || Number(port) < 1 || Number(port) > 65535) return undefined;
   return (address) => (port === undefined || Number(port) === address.port) && matchesHost(address.host);
 }
@@ -141,12 +143,12 @@ function parseCidrRange(
   network: string,
   prefix: string | undefined,
 ): ((host: string) => boolean) | undefined {
-  const familyName = (ip: string): 'ipv4' | 'ipv6' => (net.isIPv6(ip) ? 'ipv6' : 'ipv4');
+  const getAddressFamily = (ip: string): 'ipv4' | 'ipv6' => (net.isIPv6(ip) ? 'ipv6' : 'ipv4');
   const bits = net.isIPv6(network) ? 128 : 32;
   if (Number(prefix) > bits) return undefined;
   const range = new net.BlockList();
-  range.addSubnet(network, Number(prefix ?? bits), familyName(network));
-  return (host) => net.isIP(host) !== 0 && range.check(host, familyName(host));
+  range.addSubnet(network, Number(prefix ?? bits), getAddressFamily(network));
+  return (host) => net.isIP(host) !== 0 && range.check(host, getAddressFamily(host));
 }
 
 function toReverseName(ip: string): string {
@@ -165,6 +167,6 @@ function normalizeName(host: string): string {
 }
 
 /** The namespace in a Kubernetes Service name such as `etcd.shop.svc` or `etcd-0.etcd.shop.svc.cluster.local`. */
-function serviceNamespace(host: string): string | undefined {
+function getServiceNamespace(host: string): string | undefined {
   return /^.+\.([^.]+)\.svc(?:\.|$)/.exec(normalizeName(host))?.[1];
 }

@@ -40,8 +40,8 @@ export class Endpoint {
 
   constructor(address: EndpointAddress, settings: EndpointSettings) {
     this.address = address;
-    const secure = address.secure ?? settings.tls !== undefined;
-    this.#settings = { ...settings, tls: secure ? (settings.tls ?? NO_FILES) : undefined };
+    const usesTls = address.secure ?? settings.tls !== undefined;
+    this.#settings = { ...settings, tls: usesTls ? (settings.tls ?? NO_FILES) : undefined };
   }
 
   get secure(): boolean {
@@ -81,7 +81,7 @@ export class Endpoint {
   async startStreamingCall(path: string, request: Buffer, options: CallOptions): Promise<Call> {
     const { signal } = this.#settings;
     const connection = await this.#acquireConnection();
-    const release = (): void => {
+    const releaseConnection = (): void => {
       if (--connection.calls === 0) connection.session.unref();
     };
     try {
@@ -90,11 +90,11 @@ export class Endpoint {
       signal.addEventListener('abort', call.cancel, { once: true });
       void call.status.then(() => {
         signal.removeEventListener('abort', call.cancel);
-        release();
+        releaseConnection();
       });
       return call;
     } catch (error) {
-      release();
+      releaseConnection();
       throw error;
     }
   }
@@ -176,8 +176,8 @@ export class Endpoint {
    */
   async #acquireConnection(): Promise<Connection> {
     for (let attempt = 1; attempt <= 2; attempt++) {
-      const connecting = (this.#connection ??= this.#connect());
-      const connection = await connecting;
+      const connectionPromise = (this.#connection ??= this.#connect());
+      const connection = await connectionPromise;
       // A member that is shutting down sends GOAWAY first: running calls may finish, but new ones need a new
       // connection.
       if (!connection.session.closed && !connection.session.destroyed) {
@@ -185,7 +185,7 @@ export class Endpoint {
         if (++connection.calls === 1) connection.session.ref();
         return connection;
       }
-      if (this.#connection === connecting) this.#connection = undefined;
+      if (this.#connection === connectionPromise) this.#connection = undefined;
     }
     this.answers = false;
     const endpoint = this.address.text;

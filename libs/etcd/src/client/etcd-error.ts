@@ -74,27 +74,29 @@ export class EtcdError extends KlosetError<EtcdErrorCode> {
 
 /** Combines the errors of all endpoints into one. A single error is returned unchanged. */
 export function combineFailures(action: string, failures: readonly EtcdError[]): EtcdError {
-  const [first] = failures;
-  if (first !== undefined && failures.length === 1) return first;
+  const [firstFailure] = failures;
+  if (firstFailure !== undefined && failures.length === 1) return firstFailure;
   const cancellation = failures.find(({ code }) => code === 'etcd.cancelled');
   if (cancellation !== undefined) return cancellation;
-  const haveSameCode = first !== undefined && failures.every((failure) => failure.code === first.code);
+  const haveSameCode =
+    firstFailure !== undefined && failures.every((failure) => failure.code === firstFailure.code);
   const lines = failures.map((failure) => `\n  ${failure.message}`).join('');
   return new EtcdError(
-    haveSameCode ? first.code : 'etcd.unreachable',
+    haveSameCode ? firstFailure.code : 'etcd.unreachable',
     `None of the ${failures.length} endpoints could be used to ${action}:${lines}`,
     {
       advice:
-        sharedAdvice(failures) ?? 'Check the endpoints, and whether a majority of the members is running.',
+        findSharedAdvice(failures) ??
+        'Check the endpoints, and whether a majority of the members is running.',
       retryable: failures.some((failure) => failure.retryable),
-      context: { reason: haveSameCode ? first.context['reason'] : undefined },
-      cause: first,
+      context: { reason: haveSameCode ? firstFailure.context['reason'] : undefined },
+      cause: firstFailure,
       failures,
     },
   );
 }
 
-function sharedAdvice(failures: readonly EtcdError[]): string | undefined {
+function findSharedAdvice(failures: readonly EtcdError[]): string | undefined {
   const advice = new Set(failures.map((failure) => failure.advice));
   return advice.size === 1 ? failures[0]?.advice : undefined;
 }

@@ -1,6 +1,6 @@
 import { type ClientRequest, type IncomingMessage } from 'node:http';
 import { type EndpointSettings } from './connection-settings.ts';
-import { handshakeOptions } from './dial.ts';
+import { buildHandshakeOptions } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
 import { loadHttp, loadHttps } from './lazy-http-modules.ts';
 import { loadSecureContext } from './tls-files.ts';
@@ -33,7 +33,7 @@ export async function httpGet(
     const options = { ...filter?.requireAllowed(address), host, port, path, agent: false, signal: limit };
     if (tls === undefined) return await readResponse(loadHttp().get(options));
     const handshake = {
-      ...handshakeOptions(address, tls),
+      ...buildHandshakeOptions(address, tls),
       ALPNProtocols: ['http/1.1'],
       secureContext: await loadSecureContext(tls),
     };
@@ -48,16 +48,16 @@ function readResponse(request: ClientRequest): Promise<HttpAnswer> {
     request.on('error', reject);
     request.on('response', (response) => {
       let body = '';
-      const end = (): void => {
+      const finishResponse = (): void => {
         resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
         request.destroy();
       };
       response.setEncoding('latin1');
       response.on('data', (text: string) => {
         body += text;
-        if (body.length >= MAX_BODY_BYTES) end();
+        if (body.length >= MAX_BODY_BYTES) finishResponse();
       });
-      response.on('end', end);
+      response.on('end', finishResponse);
       response.on('error', reject);
     });
   });

@@ -3,7 +3,7 @@ import { findBalancedMembers } from './members-behind-load-balancer.ts';
 import { type Member } from './member-types.ts';
 import { type EndpointSettings } from './connection-settings.ts';
 import { Endpoint } from './endpoint.ts';
-import { addressKey, type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
+import { buildAddressKey, type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
 import { combineFailures, EtcdError } from './etcd-error.ts';
 import { type Session } from './auth-session.ts';
 import { type ResponseHeader, STATUS } from './wire/messages.ts';
@@ -106,10 +106,10 @@ export class MemberDirectory {
   }
 
   async #searchBehindBalancer(configuredEndpoint: Endpoint): Promise<void> {
-    const first = await this.#identifyMember(configuredEndpoint).catch(() => undefined);
-    if (first === undefined) return;
+    const firstMember = await this.#identifyMember(configuredEndpoint).catch(() => undefined);
+    if (firstMember === undefined) return;
     const balancedMembers = await findBalancedMembers({
-      first,
+      first: firstMember,
       memberCount: this.members?.length ?? Infinity,
       connect: () => new Endpoint(configuredEndpoint.address, this.#settings),
       identify: (endpoint) => this.#requestMemberId(endpoint),
@@ -121,7 +121,7 @@ export class MemberDirectory {
   }
 
   async #findDirectEndpoint(member: Member): Promise<Endpoint> {
-    const configuredMatch = await firstSuccess(
+    const configuredMatch = await waitForFirstSuccess(
       this.#given.map((endpoint) => this.#verifyIdentity(member, endpoint)),
     );
     if (configuredMatch instanceof Endpoint) return configuredMatch;
@@ -139,11 +139,11 @@ export class MemberDirectory {
         'Check whether this member has ever started.',
       );
     }
-    const advertised = await firstSuccess(
+    const advertisedEndpoint = await waitForFirstSuccess(
       member.clientUrls.map((url) => this.#verifyAdvertised(member, url)),
     );
-    if (advertised instanceof Endpoint) return advertised;
-    throw combineFailures(`reach the member ${describeMember(member)}`, advertised);
+    if (advertisedEndpoint instanceof Endpoint) return advertisedEndpoint;
+    throw combineFailures(`reach the member ${describeMember(member)}`, advertisedEndpoint);
   }
 
   async #verifyAdvertised(member: Member, url: string): Promise<Endpoint> {
@@ -171,9 +171,9 @@ export class MemberDirectory {
    */
   getOrCreateEndpoint(text: string): Endpoint {
     const address = parseEndpoint(text);
-    const key = addressKey(address);
+    const key = buildAddressKey(address);
     const knownEndpoint =
-      this.#given.find((endpoint) => addressKey(endpoint.address) === key) ?? this.#advertised.get(key);
+      this.#given.find((endpoint) => buildAddressKey(endpoint.address) === key) ?? this.#advertised.get(key);
     if (knownEndpoint !== undefined) return knownEndpoint;
     const endpoint = new Endpoint(this.#requiresTls ? withTls(address) : address, this.#settings);
     this.#advertised.set(key, endpoint);
@@ -213,10 +213,10 @@ export class MemberDirectory {
     const request = this.#requestMemberId(endpoint);
     this.#identities.set(endpoint, request);
     request.catch(() => {
-      const forget = () => {
+      const forgetIdentity = () => {
         if (this.#identities.get(endpoint) === request) this.#identities.delete(endpoint);
       };
-      setTimeout(forget, RETRY_AFTER_MS).unref();
+      setTimeout(forgetIdentity, RETRY_AFTER_MS).unref();
     });
     return request;
   }
@@ -229,10 +229,10 @@ export class MemberDirectory {
   #checkCluster(endpoint: Endpoint, { clusterId, memberId }: ResponseHeader): bigint {
     this.#cluster ??= { id: clusterId, endpoint };
     if (clusterId === this.#cluster.id) return memberId;
-    const other = this.#cluster.endpoint.address.text;
+    const otherAddress = this.#cluster.endpoint.address.text;
     throw new EtcdError(
       'etcd.different-clusters',
-      `${endpoint.address.text} belongs to cluster ${formatId(clusterId)}, but ${other} to cluster ${formatId(this.#cluster.id)}.`,
+      `${endpoint.address.text} belongs to cluster ${formatId(clusterId)}, but ${otherAddress} to cluster ${formatId(this.#cluster.id)}.`,
       {
         advice: 'Give the endpoints of one cluster only.',
         context: { endpoint: endpoint.address.text, clusterId: formatId(clusterId) },
@@ -280,7 +280,7 @@ function unreachableMemberError(member: Member, reason: string, advice: string):
 function withTls(address: EndpointAddress): EndpointAddress {
   return address.secure === true
     ? address
-    : { ...address, text: `https://${addressKey(address)}`, secure: true };
+    : { ...address, text: `https://${buildAddressKey(address)}`, secure: true };
 }
 
 function plainTextUrlError(url: string, cause: EtcdError): EtcdError {
@@ -311,7 +311,7 @@ function unusableUrlError(url: string, member: Member, cause: EtcdError): EtcdEr
 }
 
 /** Returns the first endpoint that succeeds, or all errors if none does. */
-async function firstSuccess(requests: readonly Promise<Endpoint>[]): Promise<Endpoint | EtcdError[]> {
+async function waitForFirstSuccess(requests: readonly Promise<Endpoint>[]): Promise<Endpoint | EtcdError[]> {
   try {
     return await Promise.any(requests);
   } catch (error) {
@@ -334,7 +334,7 @@ async function collectSettledWithin(
   timeMs: number,
 ): Promise<unknown[]> {
   const results: unknown[] = [];
-  const all = Promise.all(
+  const allSettled = Promise.all(
     promises.map((promise) =>
       promise.then(
         (value) => results.push(value),
@@ -342,6 +342,6 @@ async function collectSettledWithin(
       ),
     ),
   );
-  await withTimeoutOr(all, timeMs, () => undefined);
+  await withTimeoutOr(allSettled, timeMs, () => undefined);
   return results;
 }

@@ -14,17 +14,17 @@ export function createMemberProbes(
   endpoint: Endpoint,
 ): MemberProbes {
   let replacement: Endpoint | undefined;
-  const ask = (target: Endpoint) => session.call(target, MEMBER_LIST, { linearizable: false });
+  const requestMemberList = (target: Endpoint) => session.call(target, MEMBER_LIST, { linearizable: false });
   const probeOther = async (other: Member): Promise<boolean> => {
     const target = await directory.findEndpoint(other);
-    directory.requireExpectedMember(target, other, (await ask(target)).header);
+    directory.requireExpectedMember(target, other, (await requestMemberList(target)).header);
     replacement = target;
     return true;
   };
   return {
     // A refusal is an answer too.
     watched: () =>
-      ask(endpoint).then(
+      requestMemberList(endpoint).then(
         () => true,
         () => endpoint.answers === true,
       ),

@@ -27,7 +27,7 @@ export async function findBalancedMembers(options: {
 }): Promise<Map<bigint, Endpoint>> {
   const { first, memberCount, connect, identify } = options;
   const endpointsByMember = new Map<bigint, Endpoint>();
-  const began = performance.now();
+  const startedAt = performance.now();
   for (
     let connections = 0;
     connections < (endpointsByMember.size === 0 ? PROBES : MAX_CONNECTIONS);
@@ -42,7 +42,7 @@ export async function findBalancedMembers(options: {
     } catch (error) {
       endpoint.close();
       if (!(error instanceof EtcdError)) throw error;
-      if (performance.now() - began > FAILURE_BUDGET_MS) break;
+      if (performance.now() - startedAt > FAILURE_BUDGET_MS) break;
     }
   }
   return endpointsByMember;

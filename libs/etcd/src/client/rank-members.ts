@@ -35,19 +35,19 @@ export function rankMembers(
   views: readonly MemberView[],
   alarms: readonly Alarm[] | EtcdError,
 ): RankedMember[] {
-  const front = highestRaftIndex(views);
+  const leadingRaftIndex = findHighestRaftIndex(views);
   return views
-    .map((view) => rankMember(view, front, alarms))
+    .map((view) => rankMember(view, leadingRaftIndex, alarms))
     .toSorted((one, other) => compareRanks(one.order, other.order))
     .map(({ ranked }) => ranked);
 }
 
-function highestRaftIndex(views: readonly MemberView[]): bigint {
-  let newest = 0n;
+function findHighestRaftIndex(views: readonly MemberView[]): bigint {
+  let highestIndex = 0n;
   for (const { status } of views) {
-    if (!(status instanceof EtcdError) && status.raftIndex > newest) newest = status.raftIndex;
+    if (!(status instanceof EtcdError) && status.raftIndex > highestIndex) highestIndex = status.raftIndex;
   }
-  return newest;
+  return highestIndex;
 }
 
 interface Ordered {
@@ -89,7 +89,7 @@ function rankMember(
     drawbacks.behind && `is ${lag} entries behind`,
     drawbacks.leads && 'is the leader',
   ].filter((reason) => reason !== false);
-  const places = Object.values(drawbacks).map(Number);
+  const drawbackScores = Object.values(drawbacks).map(Number);
   return {
     ranked: {
       member,
@@ -100,7 +100,7 @@ function rankMember(
       excluded: undefined,
     },
     // A snapshot includes free pages, so the smallest file is the quickest to transfer.
-    order: [0, ...places, status.dbSize, member.name, member.id],
+    order: [0, ...drawbackScores, status.dbSize, member.name, member.id],
   };
 }
 
@@ -109,7 +109,7 @@ function collectWarnings(
   { version, errors }: MemberStatus,
   alarms: readonly Alarm[] | EtcdError,
 ): string[] {
-  const reported = errors.filter((error) => !/NOSPACE|CORRUPT/.test(error));
+  const reportedErrors = errors.filter((error) => !/NOSPACE|CORRUPT/.test(error));
   return [
     hasAlarm(alarms, member, 'CORRUPT') &&
       'etcd has raised a CORRUPT alarm: the members hold different data, and this one may hold the wrong data.',
@@ -117,7 +117,7 @@ function collectWarnings(
       'etcd has raised a NOSPACE alarm: the cluster rejects writes, and so will a restored one until the alarm is disarmed.',
     /^3\.5\.[0-2]$/.test(version) &&
       `etcd ${version} can lose consistency between members when it is killed: update to 3.5.3 or later.`,
-    reported.length > 0 && `The member reports: ${truncate(reported.join('; '))}.`,
+    reportedErrors.length > 0 && `The member reports: ${truncate(reportedErrors.join('; '))}.`,
     alarms instanceof EtcdError && `The alarms could not be read: ${alarms.message}`,
   ].filter((warning) => warning !== false);
 }

@@ -19,13 +19,13 @@ export async function* readKeysInBatches(
   const parts = Array.from({ length: Math.ceil(keys.length / MAX_TXN_OPS) }, (_, part) =>
     keys.slice(part * MAX_TXN_OPS, (part + 1) * MAX_TXN_OPS),
   );
-  const read = (part: readonly Uint8Array[]) => readBatch(session, part, revision);
-  for await (const { item, result } of mapInOrder(parts, READS_AT_ONCE, read)) {
+  const readPart = (part: readonly Uint8Array[]) => readBatch(session, part, revision);
+  for await (const { item, result } of mapInOrder(parts, READS_AT_ONCE, readPart)) {
     if (result !== undefined) yield result;
     else {
-      const half = item.length >> 1;
-      yield* readKeysInBatches(session, item.slice(0, half), revision);
-      yield* readKeysInBatches(session, item.slice(half), revision);
+      const halfCount = item.length >> 1;
+      yield* readKeysInBatches(session, item.slice(0, halfCount), revision);
+      yield* readKeysInBatches(session, item.slice(halfCount), revision);
     }
   }
 }

@@ -107,9 +107,9 @@ class SnapshotReader {
     this.#start = { bytes: blobBytes + remaining + CHECKSUM_BYTES, storageVersion: version };
     const pieces = this.#early;
     this.#early = [];
-    const started = this.#options.onStart?.(this.#start);
-    if (started === undefined) this.#passToSink(pieces, 0);
-    else this.#pauseUntil(started, () => this.#passToSink(pieces, 0));
+    const startResult = this.#options.onStart?.(this.#start);
+    if (startResult === undefined) this.#passToSink(pieces, 0);
+    else this.#pauseUntil(startResult, () => this.#passToSink(pieces, 0));
   }
 
   /**
@@ -117,10 +117,10 @@ class SnapshotReader {
    * later.
    */
   #passToSink(pieces: readonly Uint8Array[], from: number): boolean {
-    for (let at = from; at < pieces.length && !this.#over; at++) {
-      const backpressure = this.#onBlob(pieces[at]!);
+    for (let offset = from; offset < pieces.length && !this.#over; offset++) {
+      const backpressure = this.#onBlob(pieces[offset]!);
       if (backpressure !== undefined) {
-        this.#pauseUntil(backpressure, () => this.#passToSink(pieces, at + 1));
+        this.#pauseUntil(backpressure, () => this.#passToSink(pieces, offset + 1));
         return false;
       }
     }
@@ -140,15 +140,15 @@ class SnapshotReader {
 
   #onStreamEnd(status: GrpcStatus): void {
     if (this.#over) return;
-    const received = this.#received;
+    const receivedBytes = this.#received;
     if (status.code !== GRPC.OK) {
       const error = this.#call.describe(status);
-      this.#fail(received === 0 ? error : interruptedError(error, received));
-    } else if (this.#start === undefined || received !== this.#start.bytes) {
-      this.#fail(endedEarlyError(this.#call.endpoint, received, this.#start?.bytes));
+      this.#fail(receivedBytes === 0 ? error : interruptedError(error, receivedBytes));
+    } else if (this.#start === undefined || receivedBytes !== this.#start.bytes) {
+      this.#fail(endedEarlyError(this.#call.endpoint, receivedBytes, this.#start?.bytes));
     } else {
       this.#cleanUp();
-      this.#settled.resolve({ bytes: received, storageVersion: this.#start.storageVersion });
+      this.#settled.resolve({ bytes: receivedBytes, storageVersion: this.#start.storageVersion });
     }
   }
 
@@ -240,9 +240,9 @@ class ProgressWatchdog {
 
   #scheduleStallCheck(timeMs: number): void {
     this.#timer = setTimeout(() => {
-      const idle = this.#suspended ? 0 : performance.now() - this.#last;
-      if (idle >= this.#limitMs) this.#onStall();
-      else this.#scheduleStallCheck(this.#limitMs - idle);
+      const idleMs = this.#suspended ? 0 : performance.now() - this.#last;
+      if (idleMs >= this.#limitMs) this.#onStall();
+      else this.#scheduleStallCheck(this.#limitMs - idleMs);
     }, timeMs);
   }
 }
@@ -302,27 +302,27 @@ export class SnapshotDecoder {
    */
   push(chunk: Uint8Array): Uint8Array[] {
     const pieces: Uint8Array[] = [];
-    let at = 0;
-    while (at < chunk.length) {
+    let offset = 0;
+    while (offset < chunk.length) {
       switch (this.#state) {
         case 'prefix':
-          this.#readPrefix(chunk[at++]!);
+          this.#readPrefix(chunk[offset++]!);
           break;
         case 'tag':
         case 'varint':
         case 'length':
-          this.#readNumber(chunk[at++]!);
+          this.#readNumber(chunk[offset++]!);
           break;
         case 'blob':
         case 'text':
         case 'skipped': {
-          const end = Math.min(at + this.#fieldLeft, chunk.length);
-          const piece = chunk.subarray(at, end);
+          const end = Math.min(offset + this.#fieldLeft, chunk.length);
+          const piece = chunk.subarray(offset, end);
           if (this.#state === 'blob') pieces.push(piece);
           else if (this.#state === 'text') this.#text += Buffer.from(piece).toString('latin1');
           this.#fieldLeft -= piece.length;
           this.#messageLeft -= piece.length;
-          at = end;
+          offset = end;
           if (this.#fieldLeft === 0) this.#endField();
           break;
         }

@@ -31,7 +31,7 @@ async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext>
     );
   }
   const [ca, cert, key] = await Promise.all([
-    caFile === undefined ? (settings.ca ?? systemCaCertificates()) : readPem(caFile, 'CERTIFICATE'),
+    caFile === undefined ? (settings.ca ?? listSystemCaCertificates()) : readPem(caFile, 'CERTIFICATE'),
     certFile === undefined ? settings.cert : readPem(certFile, 'CERTIFICATE'),
     keyFile === undefined ? settings.key : readPem(keyFile, 'PRIVATE KEY'),
   ]);
@@ -54,7 +54,7 @@ export async function readCertificateExpiry({ certFile, cert }: EtcdTls = {}): P
 }
 
 /** The CAs to trust if none is configured: those of the system, as in etcdctl, plus Node's own. */
-function systemCaCertificates(): string[] {
+function listSystemCaCertificates(): string[] {
   return [...tls.getCACertificates('default'), ...tls.getCACertificates('system')];
 }
 

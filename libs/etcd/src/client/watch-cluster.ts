@@ -37,9 +37,9 @@ export async function* watchCluster(
 ): AsyncGenerator<WatchedRevision, void, undefined> {
   const { signal, lagTimeoutMs: usualLagMs = LAG_TIMEOUT_MS } = options;
   /** The members that have failed since the last delivered revision. */
-  const failed = new Set<string>();
+  const failedMembers = new Set<string>();
   let { from } = options;
-  let last: WatchedRevision | undefined;
+  let lastRevision: WatchedRevision | undefined;
   let lagTimeoutMs = usualLagMs;
   let fragments = false;
   let interruption: { readonly member: Member | undefined; readonly error: EtcdError } | undefined;
@@ -47,25 +47,32 @@ export async function* watchCluster(
     let member: Member | undefined;
     const startedAt = performance.now();
     try {
-      member = chooseMember(await unlessCancelled(cluster.members(), signal), failed);
+      member = chooseMember(await unlessCancelled(cluster.members(), signal), failedMembers);
       if (interruption !== undefined) {
         await options.beforeResume?.();
         if (interruption.member !== undefined && interruption.member.id !== member.id)
           options.onMemberChange?.(member, interruption.error);
       }
       interruption = undefined;
-      const before = last?.events.map(({ keyValue }) => keyValue) ?? options.before;
-      const mayStartAtCompaction = last === undefined && options.mayStartAtCompaction;
-      const current = { ...options, from, before, lagTimeoutMs, fragments, mayStartAtCompaction };
-      for await (const watched of cluster.watch(member, current)) {
-        if (watched.events.length > 0) {
-          from = watched.revision + 1n;
-          last = watched;
+      const previousKeyValues = lastRevision?.events.map(({ keyValue }) => keyValue) ?? options.before;
+      const mayStartAtCompaction = lastRevision === undefined && options.mayStartAtCompaction;
+      const watchOptions = {
+        ...options,
+        from,
+        before: previousKeyValues,
+        lagTimeoutMs,
+        fragments,
+        mayStartAtCompaction,
+      };
+      for await (const watchedRevision of cluster.watch(member, watchOptions)) {
+        if (watchedRevision.events.length > 0) {
+          from = watchedRevision.revision + 1n;
+          lastRevision = watchedRevision;
           failures = 0;
-          failed.clear();
+          failedMembers.clear();
           lagTimeoutMs = usualLagMs;
         }
-        yield watched;
+        yield watchedRevision;
       }
       fragments = false;
     } catch (error) {
@@ -81,7 +88,7 @@ export async function* watchCluster(
       const pause = PAUSES_MS[failures];
       if (!isTemporary(error) || pause === undefined) throw error;
       interruption ??= { member, error };
-      if (member !== undefined) failed.add(member.id);
+      if (member !== undefined) failedMembers.add(member.id);
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }
   }
@@ -89,11 +96,11 @@ export async function* watchCluster(
 
 /** Returns the best voter that has not failed, or the best voter if all have failed. */
 function chooseMember(members: readonly RankedMember[], failed: Set<string>): Member {
-  const usable = members.filter(({ member, excluded }) => excluded === undefined && !member.isLearner);
-  const untriedMember = usable.find(({ member }) => !failed.has(member.id));
+  const usableMembers = members.filter(({ member, excluded }) => excluded === undefined && !member.isLearner);
+  const untriedMember = usableMembers.find(({ member }) => !failed.has(member.id));
   if (untriedMember === undefined) failed.clear();
-  const best = untriedMember ?? usable[0];
-  if (best !== undefined) return best.member;
+  const bestMember = untriedMember ?? usableMembers[0];
+  if (bestMember !== undefined) return bestMember.member;
   throw new EtcdError('etcd.unreachable', 'No voting member of the cluster can be reached.', {
     advice: members.find(({ excluded }) => excluded !== undefined)?.excluded,
     retryable: true,

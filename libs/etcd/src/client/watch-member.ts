@@ -83,12 +83,18 @@ export async function* watchMember(
   clusterRevision: () => Promise<bigint>,
   options: MemberWatchOptions,
 ): AsyncGenerator<WatchedRevision, void, undefined> {
-  const { from, before, signal, lagTimeoutMs = LAG_TIMEOUT_MS, onClusterRevision } = options;
+  const {
+    from,
+    before: previousKeyValues,
+    signal,
+    lagTimeoutMs = LAG_TIMEOUT_MS,
+    onClusterRevision,
+  } = options;
   // Some releases lose deletions at the compaction revision itself. Starting one revision earlier makes the
   // watch fail in that case.
   const call = await start(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
   const { endpoint, answer, cancel, probes } = call;
-  const position = new WatchProgress(from, before);
+  const position = new WatchProgress(from, previousKeyValues);
   const watchEnd = new AbortController();
   let failure: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
@@ -214,9 +220,9 @@ class WatchProgress {
    * received.
    */
   reachedRevision(): bigint {
-    const reached = this.#memberRevision ?? this.last;
+    const reachedRevision = this.#memberRevision ?? this.last;
     this.#memberRevision = undefined;
-    return reached;
+    return reachedRevision;
   }
 }
 
@@ -236,12 +242,12 @@ async function waitUntilMemberLags(
 ): Promise<void> {
   const settleMs = Math.min(SETTLE_MS, timeoutMs);
   for (;;) {
-    const { last } = position;
+    const { last: lastRevision } = position;
     const time = new Date();
     // Ignore failures: without a quorum, the member cancels the watch itself.
     const targetRevision = await clusterRevision().catch(() => 0n);
     await sleep(settleMs, undefined, { signal });
-    if (targetRevision >= last) onClusterRevision?.(targetRevision, time);
+    if (targetRevision >= lastRevision) onClusterRevision?.(targetRevision, time);
     await sleep(timeoutMs - settleMs, undefined, { signal });
     if (position.reachedRevision() < targetRevision && position.isAwaited) return;
   }

@@ -3,7 +3,7 @@ import {
   type Cluster,
   openChunk,
   readRowsOfSegments,
-  rowsOfKey,
+  iterateRowsOfKey,
   type SnapshotSummary,
   decodeWriteTimes,
   planReplay,
@@ -13,7 +13,7 @@ import {
   type WriteTime,
 } from '@etcd-kloset/kloset';
 import { withSegmentChunks } from '@etcd-kloset/change-log';
-import { latin1 } from './key-view.ts';
+import { decodeLatin1 } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
 
 /** The keys of one segment. Only rows with a revision in (`after`, `to`] are valid. */
@@ -90,10 +90,10 @@ export class ChangeLogVersions {
     next: SnapshotSummary | undefined,
     signal: AbortSignal | undefined,
   ): Promise<readonly RowEntry[]> {
-    const to = next?.compactRevision ?? Infinity;
+    const endRevision = next?.compactRevision ?? Infinity;
     const versions: RowEntry[] = [];
-    for await (const segment of this.segments(since, to, signal)) {
-      for (const { row } of rowsOfKey(segment.index, latin1(key))) {
+    for await (const segment of this.segments(since, endRevision, signal)) {
+      for (const { row } of iterateRowsOfKey(segment.index, decodeLatin1(key))) {
         if (row.main <= segment.after || row.main > segment.to) continue;
         versions.push(new RowEntry(row, segment.head.digest, row.key));
         this.#outlines.set(chunkName(this.#cluster.id, segment.head.digest), segment.head);
@@ -111,21 +111,30 @@ export class ChangeLogVersions {
     revision: number,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<SegmentKeys> {
-    const { segments, reached } = planReplay(since, revision, this.#timelines.get(since.id)?.segments ?? []);
+    const { segments, reached: reachedRevision } = planReplay(
+      since,
+      revision,
+      this.#timelines.get(since.id)?.segments ?? [],
+    );
     const { ring, id: cluster } = this.#cluster;
-    let after = since.revision;
+    let afterRevision = since.revision;
     for await (const { head, chunk } of readRowsOfSegments(this.#cluster, segments, signal)) {
       // The revisions after an unreadable segment cannot be replayed.
       if (chunk === undefined) return;
-      const place = { store: ring.store, cluster };
+      const chunkContext = { store: ring.store, cluster };
       const openedChunk = openChunk(
         chunk,
         (epoch) => ring.dataPrivateKey(epoch),
-        place,
+        chunkContext,
         chunkName(cluster, head.digest),
       );
-      yield { head, index: openedChunk.index(), after, to: Math.min(revision, reached, head.to) };
-      after = head.to;
+      yield {
+        head,
+        index: openedChunk.index(),
+        after: afterRevision,
+        to: Math.min(revision, reachedRevision, head.to),
+      };
+      afterRevision = head.to;
     }
   }
 

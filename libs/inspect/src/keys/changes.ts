@@ -59,13 +59,13 @@ export interface ChangesOptions extends Pick<CompareOptions, 'prefix' | 'signal'
  * Yields the changes between two views in key order. By default it omits noise, such as events and
  * heartbeats.
  */
-export async function* changesBetween(
+export async function* iterateChangesBetween(
   before: KeyView,
   after: KeyView,
   options: ChangesOptions,
 ): AsyncGenerator<Change> {
   const { opener, withNoise = false, onNoise } = options;
-  const prefixes = kubernetesPrefixes(before, after);
+  const prefixes = listKubernetesPrefixes(before, after);
   const differences = compareViews(before, after, withoutNoisyKeys(prefixes, options));
   for await (const difference of differences) {
     const [oldValue, now] = [
@@ -89,7 +89,7 @@ export async function* changesBetween(
   }
 }
 
-/** Lists the entries whose values `changesBetween` may read, so that a caller can thaw their chunks first. */
+/** Lists the entries whose values `iterateChangesBetween` may read, so that a caller can thaw their chunks first. */
 export function listEntriesForChanges(
   before: KeyView,
   after: KeyView,
@@ -98,11 +98,11 @@ export function listEntriesForChanges(
   return listEntriesForComparison(
     before,
     after,
-    withoutNoisyKeys(kubernetesPrefixes(before, after), options),
+    withoutNoisyKeys(listKubernetesPrefixes(before, after), options),
   );
 }
 
-function kubernetesPrefixes(...views: readonly KeyView[]): readonly string[] {
+function listKubernetesPrefixes(...views: readonly KeyView[]): readonly string[] {
   return [...new Set(views.flatMap(({ kubernetes }) => kubernetes))];
 }
 
@@ -116,8 +116,8 @@ function withoutNoisyKeys(
     signal,
     isWanted: (key) => {
       if (isWanted?.(key) === false) return false;
-      const place = parseObjectKey(key, prefixes);
-      if (place === undefined || !isNoisyResource(place)) return true;
+      const parsedKey = parseObjectKey(key, prefixes);
+      if (parsedKey === undefined || !isNoisyResource(parsedKey)) return true;
       onNoise?.('key');
       return false;
     },

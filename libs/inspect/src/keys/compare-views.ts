@@ -70,24 +70,24 @@ async function* iteratePossiblyChangedKeys(
 
 /** Merges the entries of both views by key. */
 async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenerator<Pair> {
-  const [left, right] = [new EntryCursor(a, range), new EntryCursor(b, range)];
+  const [leftCursor, rightCursor] = [new EntryCursor(a, range), new EntryCursor(b, range)];
   try {
     for (;;) {
-      const before = left.current ?? (await left.next());
-      const after = right.current ?? (await right.next());
-      if (before === undefined && after === undefined) return;
+      const beforeEntry = leftCursor.current ?? (await leftCursor.next());
+      const afterEntry = rightCursor.current ?? (await rightCursor.next());
+      if (beforeEntry === undefined && afterEntry === undefined) return;
       const sortsFirst = (first: KeyEntry | undefined, second: KeyEntry | undefined): boolean =>
         first !== undefined && (second === undefined || first.latin1 <= second.latin1);
       const pair = {
-        before: sortsFirst(before, after) ? before : undefined,
-        after: sortsFirst(after, before) ? after : undefined,
+        before: sortsFirst(beforeEntry, afterEntry) ? beforeEntry : undefined,
+        after: sortsFirst(afterEntry, beforeEntry) ? afterEntry : undefined,
       };
-      if (pair.before !== undefined) left.step();
-      if (pair.after !== undefined) right.step();
+      if (pair.before !== undefined) leftCursor.step();
+      if (pair.after !== undefined) rightCursor.step();
       yield pair;
     }
   } finally {
-    await Promise.all([left.end(), right.end()]);
+    await Promise.all([leftCursor.end(), rightCursor.end()]);
   }
 }
 
@@ -112,9 +112,9 @@ class EntryCursor {
   /** Returns undefined after the last entry. */
   async next(): Promise<KeyEntry | undefined> {
     while (this.current === undefined) {
-      const next = await this.#blocks.next();
-      if (next.done === true) return undefined;
-      this.#block = next.value;
+      const nextBlock = await this.#blocks.next();
+      if (nextBlock.done === true) return undefined;
+      this.#block = nextBlock.value;
       this.#at = 0;
     }
     return this.current;
@@ -137,15 +137,16 @@ async function* compareBatch(
   const remainingPairs = fitsInMemory
     ? pairs
     : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
-  for (let from = 0, to = 0; from < remainingPairs.length; from = to) {
+  for (let startIndex = 0, endIndex = 0; startIndex < remainingPairs.length; startIndex = endIndex) {
     for (
       let bytes = 0;
-      to < remainingPairs.length &&
-      (to === from || bytes + estimateBeforeAndAfterValueBytes(remainingPairs[to]!) <= bytesAtOnce);
-      to++
+      endIndex < remainingPairs.length &&
+      (endIndex === startIndex ||
+        bytes + estimateBeforeAndAfterValueBytes(remainingPairs[endIndex]!) <= bytesAtOnce);
+      endIndex++
     )
-      bytes += estimateBeforeAndAfterValueBytes(remainingPairs[to]!);
-    const part = remainingPairs.slice(from, to);
+      bytes += estimateBeforeAndAfterValueBytes(remainingPairs[endIndex]!);
+    const part = remainingPairs.slice(startIndex, endIndex);
     const [oldValues, now] = await Promise.all([
       loadValues(
         before,
@@ -210,8 +211,11 @@ async function dropKeysWithEqualValueHashes(
   };
   const [oldHashes, now] = await Promise.all([hashValues(before, 'before'), hashValues(after, 'after')]);
   return pairs.filter((pair, i) => {
-    const [from, to] = [i * HASH_BYTES, (i + 1) * HASH_BYTES];
-    return !mayHaveEqualValues(pair) || oldHashes.compare(now, from, to, from, to) !== 0;
+    const [startOffset, endOffset] = [i * HASH_BYTES, (i + 1) * HASH_BYTES];
+    return (
+      !mayHaveEqualValues(pair) ||
+      oldHashes.compare(now, startOffset, endOffset, startOffset, endOffset) !== 0
+    );
   });
 }
 
@@ -222,11 +226,11 @@ async function readSparseValues(
   signal: AbortSignal | undefined,
   take: (at: number, value: Uint8Array) => void,
 ): Promise<void> {
-  const places = entries.flatMap((entry, at) => (entry === undefined ? [] : [at]));
-  if (places.length === 0) return;
+  const presentIndexes = entries.flatMap((entry, at) => (entry === undefined ? [] : [at]));
+  if (presentIndexes.length === 0) return;
   await view.read(
-    places.map((at) => entries[at]!),
-    (i, value) => take(places[i]!, value),
+    presentIndexes.map((at) => entries[at]!),
+    (i, value) => take(presentIndexes[i]!, value),
     signal,
   );
 }

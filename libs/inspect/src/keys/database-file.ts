@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/bbolt';
 import { encodeRowsPayload, type IndexedChunk } from '@etcd-kloset/kloset';
 import {
-  emptyFields,
+  createEmptyFields,
   findUserKey,
   isRevisionKey,
   parseCanonicalKeyValue,
@@ -27,7 +27,7 @@ import {
   KubernetesRows,
   SnapshotOperationError,
 } from '@etcd-kloset/snapshot-io';
-import { type KeyEntry, latin1, type ValueCallback } from './key-view.ts';
+import { type KeyEntry, decodeLatin1, type ValueCallback } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
 import { verifyTrailingChecksum } from './trailing-checksum.ts';
 import { type ViewOptions } from './view-snapshot.ts';
@@ -84,7 +84,7 @@ export class DatabaseFile {
       let rows: RowsIndex | undefined;
       let compactRevision = 0;
       for (const bucket of database.buckets()) {
-        const name = latin1(bucket.name);
+        const name = decodeLatin1(bucket.name);
         if (name === 'key') rows = await this.#indexRows(bucket, signal);
         if (name !== 'meta') continue;
         const meta = Array.from(bucket.rows(), ({ key, value }) => ({
@@ -108,30 +108,30 @@ export class DatabaseFile {
     const batch = new RowBatch();
     const classes = new KubernetesRows();
     const seenClasses = new Set<number>();
-    const at = { keyStart: 0, keyEnd: 0 };
+    const keyBounds = { keyStart: 0, keyEnd: 0 };
     const yieldIfDue = createEventLoopYielder(signal);
     let lastRevision = 0;
     for (const { id, position, page } of bucket.leaves()) {
       if (page!.count === 0) continue;
       const { bytes, count } = page!;
-      const first = page!.keyStart(0);
+      const firstKeyOffset = page!.keyStart(0);
       this.#leaves.push({
         id,
         position,
         bytes: bytes.length,
-        main: readMainRevision(bytes, first),
-        sub: readSubRevision(bytes, first),
+        main: readMainRevision(bytes, firstKeyOffset),
+        sub: readSubRevision(bytes, firstKeyOffset),
       });
       for (let i = 0; i < count; i++) {
         const [start, valueStart, end] = [page!.keyStart(i), page!.keyEnd(i), page!.valueEnd(i)];
         if (!isRevisionKey(bytes, start, valueStart))
           throw this.undecodableError('it has a row whose key is not an etcd revision');
         lastRevision = readMainRevision(bytes, start);
-        if (findUserKey(bytes, valueStart, end, at))
-          seenClasses.add(classes.classify(bytes, at.keyStart, at.keyEnd, valueStart, end));
+        if (findUserKey(bytes, valueStart, end, keyBounds))
+          seenClasses.add(classes.classify(bytes, keyBounds.keyStart, keyBounds.keyEnd, valueStart, end));
         batch.add(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
       }
-      batch.copy(bytes.subarray(first, page!.valueEnd(count - 1)));
+      batch.copy(bytes.subarray(firstKeyOffset, page!.valueEnd(count - 1)));
       const pause = yieldIfDue();
       if (pause !== undefined) await pause;
     }
@@ -146,7 +146,7 @@ export class DatabaseFile {
       .sort((a, b) => a.entry.modRevision - b.entry.modRevision || a.entry.sub - b.entry.sub);
     return this.#readConsistently(async () => {
       const source = fileSource(this.#handle.fd, this.#size);
-      const fields = emptyFields();
+      const fields = createEmptyFields();
       for (const { entry, at } of sortedEntries) {
         signal?.throwIfAborted();
         const { id, position, bytes } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
@@ -190,7 +190,7 @@ export class DatabaseFile {
   async #readConsistently<T>(read: () => Promise<T>): Promise<T> {
     let failure: { readonly error: unknown } | undefined;
     const result = await read().catch((error: unknown) => void (failure = { error }));
-    if (this.#transaction !== undefined && (await this.#newestTransaction()) !== this.#transaction) {
+    if (this.#transaction !== undefined && (await this.#readNewestTransaction()) !== this.#transaction) {
       throw new SnapshotOperationError(
         'look.in-use',
         `etcd is writing to ${this.#file} while it is being read`,
@@ -207,7 +207,7 @@ export class DatabaseFile {
     return result as T;
   }
 
-  async #newestTransaction(): Promise<bigint | undefined> {
+  async #readNewestTransaction(): Promise<bigint | undefined> {
     const head = Buffer.alloc(Math.min(META_AREA_BYTES, this.#size));
     await this.#handle.read(head, 0, head.length, 0);
     try {
@@ -238,9 +238,9 @@ class RowBatch {
   copy(rows: Uint8Array): void {
     const neededBytes = this.#filledBytes + rows.length;
     if (neededBytes > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(neededBytes * 2);
-      this.#bytes.copy(larger, 0, 0, this.#filledBytes);
-      this.#bytes = larger;
+      const largerBuffer = Buffer.allocUnsafe(neededBytes * 2);
+      this.#bytes.copy(largerBuffer, 0, 0, this.#filledBytes);
+      this.#bytes = largerBuffer;
     }
     this.#bytes.set(rows, this.#filledBytes);
     this.#filledBytes = neededBytes;
@@ -273,20 +273,24 @@ class RowBatch {
 
 /** Finds the leaf that contains a row: the last leaf whose first row does not sort after it. */
 function findLeafIndex(leaves: readonly Leaf[], { modRevision, sub }: RowEntry): number {
-  let [low, high] = [0, leaves.length - 1];
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2);
+  let [lowIndex, highIndex] = [0, leaves.length - 1];
+  while (lowIndex < highIndex) {
+    const middle = Math.ceil((lowIndex + highIndex) / 2);
     const leaf = leaves[middle]!;
-    if (leaf.main < modRevision || (leaf.main === modRevision && leaf.sub <= sub)) low = middle;
-    else high = middle - 1;
+    if (leaf.main < modRevision || (leaf.main === modRevision && leaf.sub <= sub)) lowIndex = middle;
+    else highIndex = middle - 1;
   }
-  return low;
+  return lowIndex;
 }
 
 function findRowIndex(page: LeafPage, { modRevision, sub }: RowEntry): number {
   for (let i = 0; i < page.count; i++) {
-    const at = page.keyStart(i);
-    if (readMainRevision(page.bytes, at) === modRevision && readSubRevision(page.bytes, at) === sub) return i;
+    const keyOffset = page.keyStart(i);
+    if (
+      readMainRevision(page.bytes, keyOffset) === modRevision &&
+      readSubRevision(page.bytes, keyOffset) === sub
+    )
+      return i;
   }
   throw new TypeError(`there is no row of revision ${modRevision}: the entry belongs to another view`);
 }

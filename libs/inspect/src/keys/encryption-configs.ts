@@ -38,8 +38,8 @@ async function findEarlierSnapshotWithAttachments(
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot | undefined> {
   const { snapshots, markers } = await listClusterObjects(cluster, signal);
-  const before = snapshots.filter((id) => id < snapshotId).sort();
-  for (const id of before.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
+  const earlierIds = snapshots.filter((id) => id < snapshotId).sort();
+  for (const id of earlierIds.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
     signal?.throwIfAborted();
     try {
       const { attachments } = await readSummary(cluster, id);

@@ -67,7 +67,7 @@ export async function exportObjects(
   write: (file: ExportedFile) => Promise<void>,
 ): Promise<ExportResult> {
   const madeAgain = new Map<string, number>();
-  const raw: ExportResult['raw'][number][] = [];
+  const rawExports: ExportResult['raw'][number][] = [];
   const nodeRestoreCommands: string[] = [];
   const unknownFields = new Set<string>();
   let files = 0;
@@ -75,11 +75,12 @@ export async function exportObjects(
     entries,
     async (at, value) => {
       const key = entries[at]!;
-      const place = parseObjectKey(key.latin1, view.kubernetes);
-      const plaintext = place === undefined ? value : tryDecrypt(opener, key, value);
-      const decoded = place === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
-      if (place !== undefined && decoded !== undefined) {
-        const { object, kind } = decoded;
+      const parsedKey = parseObjectKey(key.latin1, view.kubernetes);
+      const plaintext = parsedKey === undefined ? value : tryDecrypt(opener, key, value);
+      const decodedObject =
+        parsedKey === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
+      if (parsedKey !== undefined && decodedObject !== undefined) {
+        const { object, kind } = decodedObject;
         const isMadeAgain =
           findRecreator(object) !== undefined || (recreate.includes('volumes') && isClaimedVolume(object));
         if (!all && isMadeAgain) {
@@ -87,25 +88,25 @@ export async function exportObjects(
           nodeRestoreCommands.push(...buildNodeCommands(object).map(shellCommand));
           return;
         }
-        for (const field of decoded.unknownFields) unknownFields.add(`${kind} ${field}`);
-        const { manifest, removed, remarks } = toManifest(object, { types, recreate });
-        const notes = [...removed.map((field) => `without ${field}`), ...remarks];
+        for (const field of decodedObject.unknownFields) unknownFields.add(`${kind} ${field}`);
+        const { manifest, removed: removedFields, remarks } = toManifest(object, { types, recreate });
+        const notes = [...removedFields.map((field) => `without ${field}`), ...remarks];
         files++;
         await write({
-          path: manifestPath(object, place),
+          path: buildManifestPath(object, parsedKey),
           bytes: Buffer.from(toYaml(manifest)),
           key,
           remarks: notes,
         });
         return;
       }
-      if (place !== undefined) {
+      if (parsedKey !== undefined) {
         const error = plaintext instanceof KubernetesError ? plaintext : undefined;
-        raw.push({ key: formatKey(key.latin1), why: explainUndecodedValue(plaintext), error });
+        rawExports.push({ key: formatKey(key.latin1), why: explainUndecodedValue(plaintext), error });
       }
       files++;
       await write({
-        path: rawValuePath(key.latin1),
+        path: buildRawValuePath(key.latin1),
         bytes: plaintext instanceof Error ? value : plaintext,
         key,
         remarks: [],
@@ -116,7 +117,7 @@ export async function exportObjects(
   return {
     files,
     madeAgain,
-    raw,
+    raw: rawExports,
     nodeCommands: nodeRestoreCommands,
     unknownFields: [...unknownFields].sort(),
   };
@@ -152,7 +153,7 @@ function explainUndecodedValue(value: Uint8Array | KubernetesError): string {
  * namespaced objects, then cluster-scoped objects that depend on running workloads. Within each stage, a kind
  * follows the kinds that it depends on.
  */
-function manifestPath(
+function buildManifestPath(
   object: JsonObject,
   { namespace, resource, group, name }: NonNullable<ReturnType<typeof parseObjectKey>>,
 ): string {
@@ -172,7 +173,7 @@ const VALUE = '.value';
 /**
  * Maps a key to a path. Two keys never get the same path, and one key's file is never another key's folder.
  */
-function rawValuePath(key: string): string {
+function buildRawValuePath(key: string): string {
   const isRooted = key.startsWith('/');
   const parts = key
     .slice(isRooted ? 1 : 0)
@@ -191,12 +192,12 @@ const MAX_NAME_LENGTH = 240;
 /** Escapes a name so that it is exactly one path component and cannot be `.` or `..`. */
 function escapePathComponent(name: string): string {
   const bytes = Buffer.from(name, 'latin1');
-  const safe = Array.from(bytes, (byte) => {
+  const escapedText = Array.from(bytes, (byte) => {
     const character = String.fromCharCode(byte);
     return /[\w.:@=+,-]/.test(character) ? character : `%${byte.toString(16).padStart(2, '0')}`;
   }).join('');
-  if (/^\.*$/.test(safe)) return safe.replaceAll('.', '%2e') || '%';
-  return safe.length <= MAX_NAME_LENGTH
-    ? safe
-    : `${safe.slice(0, MAX_NAME_LENGTH - 17)}~${hash('sha256', bytes, 'hex').slice(0, 16)}`;
+  if (/^\.*$/.test(escapedText)) return escapedText.replaceAll('.', '%2e') || '%';
+  return escapedText.length <= MAX_NAME_LENGTH
+    ? escapedText
+    : `${escapedText.slice(0, MAX_NAME_LENGTH - 17)}~${hash('sha256', bytes, 'hex').slice(0, 16)}`;
 }

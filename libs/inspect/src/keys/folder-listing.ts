@@ -1,4 +1,4 @@
-import { type KeyEntry, type KeyRange, type KeyView, latin1 } from './key-view.ts';
+import { type KeyEntry, type KeyRange, type KeyView, decodeLatin1 } from './key-view.ts';
 
 /** One item of a folder-style listing: a key, or a folder of all keys that share the next path component. */
 export interface ListingItem {
@@ -25,17 +25,17 @@ export async function* listFolder(
 ): AsyncGenerator<readonly ListingItem[]> {
   for (let currentRange = range; ;) {
     const children = listChildren(view, currentRange);
-    const first = await children.next();
-    if (first.done === true) return;
-    const second = await children.next();
-    const [level] = first.value as readonly [ListingItem];
-    const isAlone = second.done === true && first.value.length === 1 && range.after === undefined;
+    const firstChild = await children.next();
+    if (firstChild.done === true) return;
+    const secondChild = await children.next();
+    const [level] = firstChild.value as readonly [ListingItem];
+    const isAlone = secondChild.done === true && firstChild.value.length === 1 && range.after === undefined;
     if (isAlone && level.entry === undefined) {
       currentRange = { ...range, prefix: Buffer.from(level.latin1, 'latin1') };
       continue;
     }
-    yield first.value;
-    if (second.done !== true) yield second.value;
+    yield firstChild.value;
+    if (secondChild.done !== true) yield secondChild.value;
     yield* children;
     return;
   }
@@ -43,7 +43,7 @@ export async function* listFolder(
 
 async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<readonly ListingItem[]> {
   const start = range.prefix?.length ?? 0;
-  const afterKey = latin1(range.after);
+  const afterKey = decodeLatin1(range.after);
   let block: ListingItem[] = [];
   let currentFolder: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
   for await (const entries of view.entries(range)) {

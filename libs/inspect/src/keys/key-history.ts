@@ -6,13 +6,13 @@ import {
   type ResolvedSnapshot,
   resolveSnapshot,
   readKeySection,
-  rowsOfKey,
+  iterateRowsOfKey,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { abortableCluster } from '@etcd-kloset/snapshot-io';
 import { type WantedChunks } from '@etcd-kloset/restore';
 import { ChangeLogVersions } from './change-log-versions.ts';
-import { latin1, type ValueCallback } from './key-view.ts';
+import { decodeLatin1, type ValueCallback } from './key-view.ts';
 import { isSameRow, RowEntry } from './row-entry.ts';
 import { readValues } from './view-snapshot.ts';
 
@@ -73,23 +73,23 @@ export async function readKeyHistory(
     const laterVersions = state === undefined ? [] : await readChangeLogVersions(state, undefined);
     if (laterVersions.length > 0) await events.add(state!.versions, state!.summary, laterVersions);
   };
-  let last: State | undefined;
-  const opaque: string[] = [];
+  let lastState: State | undefined;
+  const opaqueSnapshots: string[] = [];
   for await (const { summary, map, loss } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') {
-      opaque.push(summary.id);
+      opaqueSnapshots.push(summary.id);
       continue;
     }
     const unreadChunks = map.rowChunks.filter(({ digest }) => !rows.has(digest));
     const chunkRows = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
       const index = await readKeySection(abortableCluster(cluster, signal), chunk, signal);
-      return Array.from(rowsOfKey(index, latin1(key)), ({ row, rank }): Ranked => ({
+      return Array.from(iterateRowsOfKey(index, decodeLatin1(key)), ({ row, rank }): Ranked => ({
         entry: new RowEntry(row, chunk.digest, row.key),
         rank,
       }));
     });
-    for (const [at, { digest, objectSize }] of unreadChunks.entries()) {
-      rows.set(digest, chunkRows[at]!);
+    for (const [index, { digest, objectSize }] of unreadChunks.entries()) {
+      rows.set(digest, chunkRows[index]!);
       sizes.set(digest, objectSize);
     }
     const snapshotVersions = map.rowChunks
@@ -99,13 +99,18 @@ export async function readKeyHistory(
     // The key may have been among the rows that this snapshot lost, so its absence does not imply a deletion.
     if (loss !== undefined && snapshotVersions.length === 0) continue;
     const now = { versions: snapshotVersions, summary };
-    const previous = last !== undefined && changeLog.isSameTimeline(last.summary, summary) ? last : undefined;
-    if (previous === undefined) await addEndOfTimeline(last);
-    await events.add(snapshotVersions, summary, previous && (await readChangeLogVersions(previous, now)));
-    last = now;
+    const previousState =
+      lastState !== undefined && changeLog.isSameTimeline(lastState.summary, summary) ? lastState : undefined;
+    if (previousState === undefined) await addEndOfTimeline(lastState);
+    await events.add(
+      snapshotVersions,
+      summary,
+      previousState && (await readChangeLogVersions(previousState, now)),
+    );
+    lastState = now;
   }
-  await addEndOfTimeline(last);
-  return { events: events.all, opaque, read: readEntryValues };
+  await addEndOfTimeline(lastState);
+  return { events: events.all, opaque: opaqueSnapshots, read: readEntryValues };
 }
 
 /** Lists all chunks that `readKeyHistory` may read. */
@@ -130,9 +135,9 @@ export async function* readSnapshotRecords({
   signal,
 }: Snapshots): AsyncGenerator<ResolvedSnapshot> {
   const { markers } = await listClusterObjects(cluster, signal);
-  const abortable = abortableCluster(cluster, signal);
+  const clusterWithSignal = abortableCluster(cluster, signal);
   const readSnapshot = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
-    resolveSnapshot({ cluster: abortable, id, markers }, true);
+    resolveSnapshot({ cluster: clusterWithSignal, id, markers }, true);
   for await (const { result } of mapInOrder(summaries, RECORDS_AT_ONCE, readSnapshot)) yield result;
 }
 
@@ -151,11 +156,14 @@ interface State {
  * Whether the later snapshot may lack versions written between the two, judging by etcd's version counter.
  */
 function mayLackVersions(before: State, now: State): boolean {
-  const last = before.versions.at(-1);
-  if (last === undefined || last.isDeleted) return true;
-  const next = now.versions.find(({ modRevision }) => modRevision > before.summary.revision);
-  if (next === undefined) return now.versions.at(-1)?.modRevision !== last.modRevision;
-  return next.createRevision !== last.createRevision || next.version !== last.version + 1;
+  const lastVersion = before.versions.at(-1);
+  if (lastVersion === undefined || lastVersion.isDeleted) return true;
+  const nextVersion = now.versions.find(({ modRevision }) => modRevision > before.summary.revision);
+  if (nextVersion === undefined) return now.versions.at(-1)?.modRevision !== lastVersion.modRevision;
+  return (
+    nextVersion.createRevision !== lastVersion.createRevision ||
+    nextVersion.version !== lastVersion.version + 1
+  );
 }
 
 interface KnownVersion {
@@ -187,9 +195,9 @@ class KeyEventCollector {
     until: SnapshotSummary,
     changeLogVersions: readonly RowEntry[] = [],
   ): Promise<void> {
-    const before = this.#before;
+    const previousState = this.#before;
     this.#before = until;
-    const isSameHistory = before !== undefined && this.#changeLog.isSameTimeline(before, until);
+    const isSameHistory = previousState !== undefined && this.#changeLog.isSameTimeline(previousState, until);
     if (!isSameHistory) this.#history++;
     let now: RowEntry | undefined;
     const allVersions = [...snapshotVersions, ...changeLogVersions].sort(
@@ -200,18 +208,18 @@ class KeyEventCollector {
       now = await this.#find(entry);
       if (now !== undefined) continue;
       now = entry;
-      const isSince = isSameHistory && entry.modRevision > before.revision;
-      const after = isSince ? before : undefined;
+      const isNewerVersion = isSameHistory && entry.modRevision > previousState.revision;
+      const afterState = isNewerVersion ? previousState : undefined;
       const writeTime = this.#changeLog.writeTime(until, entry.modRevision);
-      const from = onlyInChangeLog.has(entry) ? before : undefined;
-      this.all.push({ entry, after, until, written: writeTime, from, isBack: false });
+      const baseState = onlyInChangeLog.has(entry) ? previousState : undefined;
+      this.all.push({ entry, after: afterState, until, written: writeTime, from: baseState, isBack: false });
     }
-    const last = this.all.at(-1);
-    if (last === undefined || last.entry === now) return;
+    const lastEvent = this.all.at(-1);
+    if (lastEvent === undefined || lastEvent.entry === now) return;
     const isGone = now === undefined;
-    if (isGone && last.entry?.isDeleted !== false) return;
-    const unknown = { written: undefined, from: undefined };
-    this.all.push({ entry: now, after: before, until, ...unknown, isBack: !isGone });
+    if (isGone && lastEvent.entry?.isDeleted !== false) return;
+    const unknownOrigin = { written: undefined, from: undefined };
+    this.all.push({ entry: now, after: previousState, until, ...unknownOrigin, isBack: !isGone });
   }
 
   /**

@@ -41,20 +41,21 @@ const BLOCK_KEYS = 16 * 1024;
 const NUMBER_BYTES = BLOCK_KEYS * KEY_BYTES;
 
 function createColumnViews(buffer: ArrayBufferLike): Columns {
-  const float64Column = (column: number) => new Float64Array(buffer, column * 8 * BLOCK_KEYS, BLOCK_KEYS);
-  const uint32Column = (column: number) =>
+  const createFloat64Column = (column: number) =>
+    new Float64Array(buffer, column * 8 * BLOCK_KEYS, BLOCK_KEYS);
+  const createUint32Column = (column: number) =>
     new Uint32Array(buffer, (3 * 8 + column * 4) * BLOCK_KEYS, BLOCK_KEYS);
   return {
-    main: float64Column(0),
-    createRevision: float64Column(1),
-    version: float64Column(2),
-    leaseLow: uint32Column(0),
-    leaseHigh: uint32Column(1),
-    valueStart: uint32Column(2),
-    valueSize: uint32Column(3),
-    sub: uint32Column(4),
-    chunk: uint32Column(5),
-    end: uint32Column(6),
+    main: createFloat64Column(0),
+    createRevision: createFloat64Column(1),
+    version: createFloat64Column(2),
+    leaseLow: createUint32Column(0),
+    leaseHigh: createUint32Column(1),
+    valueStart: createUint32Column(2),
+    valueSize: createUint32Column(3),
+    sub: createUint32Column(4),
+    chunk: createUint32Column(5),
+    end: createUint32Column(6),
   };
 }
 
@@ -119,13 +120,14 @@ class CachedKeys {
   async *entries(range: KeyRange): AsyncGenerator<readonly RowEntry[]> {
     const { from = '', to } = toKeyBounds(range);
     const yieldIfDue = createEventLoopYielder(range.signal);
-    for (const [at, block] of this.#blocks.entries()) {
+    for (const [index, block] of this.#blocks.entries()) {
       if (to !== undefined && block.first >= to) return;
-      const next = this.#blocks[at + 1];
-      if (next !== undefined && next.first <= from) continue;
-      const isWhole = block.first >= from && (to === undefined || (next !== undefined && next.first <= to));
+      const nextBlock = this.#blocks[index + 1];
+      if (nextBlock !== undefined && nextBlock.first <= from) continue;
+      const isWholeBlockInRange =
+        block.first >= from && (to === undefined || (nextBlock !== undefined && nextBlock.first <= to));
       for (const blockEntries of this.#unpack(block)) {
-        const entriesInRange = isWhole
+        const entriesInRange = isWholeBlockInRange
           ? blockEntries
           : blockEntries.filter(({ latin1 }) => latin1 >= from && (to === undefined || latin1 < to));
         if (entriesInRange.length > 0) yield entriesInRange;
@@ -135,17 +137,23 @@ class CachedKeys {
   }
 
   *#unpack({ keys, size, packed }: Block): Generator<readonly RowEntry[]> {
-    const uncompressed = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
+    const uncompressedBytes = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
     const columns = createColumnViews(
-      uncompressed.byteOffset === 0 ? uncompressed.buffer : new Uint8Array(uncompressed).buffer,
+      uncompressedBytes.byteOffset === 0
+        ? uncompressedBytes.buffer
+        : new Uint8Array(uncompressedBytes).buffer,
     );
     let start = 0;
-    for (let from = 0; from < keys; from += ENTRIES_AT_ONCE) {
+    for (let startIndex = 0; startIndex < keys; startIndex += ENTRIES_AT_ONCE) {
       const entries: RowEntry[] = [];
-      const to = Math.min(keys, from + ENTRIES_AT_ONCE);
+      const endIndex = Math.min(keys, startIndex + ENTRIES_AT_ONCE);
       const textStart = start;
-      const text = uncompressed.toString('latin1', NUMBER_BYTES + start, NUMBER_BYTES + columns.end[to - 1]!);
-      for (let i = from; i < to; i++) {
+      const text = uncompressedBytes.toString(
+        'latin1',
+        NUMBER_BYTES + start,
+        NUMBER_BYTES + columns.end[endIndex - 1]!,
+      );
+      for (let i = startIndex; i < endIndex; i++) {
         const end = columns.end[i]!;
         const valueStart = columns.valueStart[i]!;
         const row = {
@@ -215,15 +223,15 @@ class KeyBlockBuilder {
   #pack(): void {
     const keys = this.#keys.length;
     const text = Buffer.from(this.#keys.join(''), 'latin1');
-    const uncompressed = Buffer.concat([this.#numbers, text]);
+    const uncompressedBytes = Buffer.concat([this.#numbers, text]);
     const level = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
     // Create a separate string: a slice would keep the whole text in memory.
-    const first = text.toString('latin1', 0, this.#columns.end[0]);
+    const firstKey = text.toString('latin1', 0, this.#columns.end[0]);
     this.#blocks.push({
-      first,
+      first: firstKey,
       keys,
-      size: uncompressed.length,
-      packed: zstdCompressSync(uncompressed, level),
+      size: uncompressedBytes.length,
+      packed: zstdCompressSync(uncompressedBytes, level),
     });
     this.#keys = [];
     this.#end = 0;
@@ -235,6 +243,6 @@ class KeyBlockBuilder {
  */
 function fingerprintChunks(chunks: readonly RowChunk[]): string {
   const hash = createHash('sha256').update(`${LAYOUT}`);
-  for (const { digest, live } of chunks) hash.update(`\n${digest} `).update(live ?? 'all');
+  for (const { digest, live: liveMap } of chunks) hash.update(`\n${digest} `).update(liveMap ?? 'all');
   return hash.digest('hex');
 }

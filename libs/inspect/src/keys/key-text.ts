@@ -20,21 +20,21 @@ const LOOKS_ESCAPED = /\\(?=x[0-9a-f]{2})/gi;
 export function formatKey(latin1: string): string {
   if (PLAIN_ASCII.test(latin1)) return latin1;
   const text = tryDecodeUtf8(latin1);
-  if (text === undefined) return latin1.replace(LOOKS_ESCAPED, '\\x5c').replace(/[^ -~]/g, escapedBytes);
+  if (text === undefined) return latin1.replace(LOOKS_ESCAPED, '\\x5c').replace(/[^ -~]/g, escapeBytes);
   return text.replace(LOOKS_ESCAPED, '\\x5c').replace(INVISIBLE_CHARACTERS, (character) => {
-    return escapedBytes(Buffer.from(character).toString('latin1'));
+    return escapeBytes(Buffer.from(character).toString('latin1'));
   });
 }
 
 /** Parses a key that a user typed, or copied from the output of `formatKey`. */
 export function parseKey(text: string): Buffer {
   const parts: Buffer[] = [];
-  let at = 0;
+  let offset = 0;
   for (const { index, 0: escape, 1: byte } of text.matchAll(ESCAPE)) {
-    parts.push(Buffer.from(text.slice(at, index)), Buffer.from(byte!, 'hex'));
-    at = index + escape.length;
+    parts.push(Buffer.from(text.slice(offset, index)), Buffer.from(byte!, 'hex'));
+    offset = index + escape.length;
   }
-  return Buffer.concat([...parts, Buffer.from(text.slice(at))]);
+  return Buffer.concat([...parts, Buffer.from(text.slice(offset))]);
 }
 
 /** Decodes bytes as UTF-8. Returns undefined if they are not valid UTF-8. */
@@ -49,7 +49,7 @@ export function tryDecodeUtf8(latin1: string | Uint8Array): string | undefined {
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-function escapedBytes(latin1: string): string {
+function escapeBytes(latin1: string): string {
   return Array.from(latin1, (each) => `\\x${each.charCodeAt(0).toString(16).padStart(2, '0')}`).join('');
 }
 
@@ -87,7 +87,7 @@ export function toTextOrBase64Field<Name extends string>(
   return { [`${name}Base64`]: buffer.toString('base64') } as BytesField<Name>;
 }
 
-export function keyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
+export function toKeyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
   const { latin1, modRevision, createRevision, version, valueSize, lease } = entry;
   return {
     ...toTextOrBase64Field('key', latin1),
@@ -100,7 +100,7 @@ export function keyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
   };
 }
 
-export function listingItemDocument({
+export function toListingItemDocument({
   latin1,
   keys,
   bytes,
@@ -108,7 +108,7 @@ export function listingItemDocument({
 }: ListingItem): KeyDocument | FolderDocument {
   return entry === undefined
     ? { ...toTextOrBase64Field('prefix', latin1), keys, size: bytes }
-    : keyDocument(entry);
+    : toKeyDocument(entry);
 }
 
 /** Formats a lease id as `etcdctl lease list` does. Returns undefined for 0, which means no lease. */

@@ -65,8 +65,11 @@ export interface KeyView {
 }
 
 /** Returns the first key with the prefix. */
-export async function firstKeyWithPrefix(view: KeyView, prefix: Uint8Array): Promise<KeyEntry | undefined> {
-  for await (const [first] of view.entries({ prefix })) return first;
+export async function findFirstKeyWithPrefix(
+  view: KeyView,
+  prefix: Uint8Array,
+): Promise<KeyEntry | undefined> {
+  for await (const [firstEntry] of view.entries({ prefix })) return firstEntry;
   return undefined;
 }
 
@@ -74,21 +77,21 @@ const LAST = '\xff';
 
 /** Converts a range to Latin-1 bounds: `from` is inclusive and `to` is exclusive. */
 export function toKeyBounds({ prefix, after }: Pick<KeyRange, 'prefix' | 'after'>): KeyBounds {
-  const start = latin1(prefix);
-  const afterKey = after === undefined ? '' : `${latin1(after)}\0`;
-  const from = afterKey > start ? afterKey : start;
-  const to = prefixRangeEnd(start);
-  return to === undefined ? { from } : { from, to };
+  const start = decodeLatin1(prefix);
+  const afterKey = after === undefined ? '' : `${decodeLatin1(after)}\0`;
+  const startKey = afterKey > start ? afterKey : start;
+  const endKey = computePrefixRangeEnd(start);
+  return endKey === undefined ? { from: startKey } : { from: startKey, to: endKey };
 }
 
 /** Returns etcd's `range_end` for a prefix, or undefined if the range has no upper bound. */
-function prefixRangeEnd(prefix: string): string | undefined {
+function computePrefixRangeEnd(prefix: string): string | undefined {
   let end = prefix.length;
   while (end > 0 && prefix[end - 1] === LAST) end--;
   if (end === 0) return undefined;
   return prefix.slice(0, end - 1) + String.fromCharCode(prefix.charCodeAt(end - 1) + 1);
 }
 
-export function latin1(key: Uint8Array | undefined): string {
+export function decodeLatin1(key: Uint8Array | undefined): string {
   return key === undefined ? '' : Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }

@@ -1,6 +1,6 @@
 import { buildEtcdFile, ScratchFolder, type Write } from '@etcd-kloset/snapshot-io/testing';
 import { findRevisionBeforeDeletion } from './missing-key-errors.ts';
-import { namespaceKeyFilter } from './resolve-names.ts';
+import { createNamespaceKeyFilter } from './resolve-names.ts';
 import { viewFile } from './view-file.ts';
 
 let scratch: ScratchFolder;
@@ -21,7 +21,7 @@ async function before(...writes: readonly (readonly [key: string, value?: string
   const rows = writes.map(([key, value], at): Write => ({ main: at + 2, key, value }));
   const view = await viewFile(scratch.writeNamedFile('db', buildEtcdFile(rows)));
   try {
-    return await findRevisionBeforeDeletion(view, namespaceKeyFilter('blog', view.kubernetes), 'blog');
+    return await findRevisionBeforeDeletion(view, createNamespaceKeyFilter('blog', view.kubernetes), 'blog');
   } finally {
     await view.close();
   }

@@ -2,7 +2,7 @@ import { decodeObject, isNoisyResource, findRecreator, parseObjectKey } from '@e
 import { isStorageError } from '@etcd-kloset/storage';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { parseKey } from './key-text.ts';
-import { type DeletedKey, firstKeyWithPrefix, type KeyVersion, type KeyView } from './key-view.ts';
+import { type DeletedKey, findFirstKeyWithPrefix, type KeyVersion, type KeyView } from './key-view.ts';
 
 interface Sought {
   /**
@@ -41,11 +41,11 @@ export async function missingKeyError(
     const versions = await view.versions(key);
     const now = versions.findLast(({ modRevision }) => modRevision <= view.revision);
     if (now?.isDeleted === true) {
-      const { modRevision: deleted } = now;
-      const isHeld = versions.some((each) => each.modRevision < deleted && !each.isDeleted);
-      return noSuchKeyError(`${message}: it was deleted at revision ${deleted}`, [
+      const { modRevision: deletionRevision } = now;
+      const isHeld = versions.some((each) => each.modRevision < deletionRevision && !each.isDeleted);
+      return noSuchKeyError(`${message}: it was deleted at revision ${deletionRevision}`, [
         isHeld
-          ? `Add --revision ${deleted - 1} to get its last version.`
+          ? `Add --revision ${deletionRevision - 1} to get its last version.`
           : adviseOlderSnapshots(words, namespace),
       ]);
     }
@@ -86,21 +86,22 @@ export async function emptyRangeError(
   { places, namespace, isMeant }: Sought & { readonly isMeant: (latin1: string) => boolean },
 ): Promise<SnapshotOperationError> {
   const [view] = views as [KeyView];
-  const where = views.length > 1 ? 'on either side' : `in ${view.title}, at revision ${view.revision}`;
+  const locationPhrase =
+    views.length > 1 ? 'on either side' : `in ${view.title}, at revision ${view.revision}`;
   const prefixes = views.flatMap(({ kubernetes }) => kubernetes);
   const namespaceSuffix =
     namespace === undefined ? formatNamespaceSuffix(places, prefixes) : ` in namespace ${namespace}`;
-  const message = `there is ${words === undefined ? 'nothing' : `no ${words}`}${namespaceSuffix} ${where}`;
+  const message = `there is ${words === undefined ? 'nothing' : `no ${words}`}${namespaceSuffix} ${locationPhrase}`;
   const otherNamespaces = await findNamespacesWithName(views, places);
   if (otherNamespaces.length > 0) return noSuchKeyError(message, [adviseOtherNamespaces(otherNamespaces)]);
-  for (const each of views) {
-    const before = await findRevisionBeforeDeletion(each, isMeant, namespace);
-    if (before === undefined) continue;
-    const { revision } = before;
+  for (const candidateView of views) {
+    const stateBeforeDeletion = await findRevisionBeforeDeletion(candidateView, isMeant, namespace);
+    if (stateBeforeDeletion === undefined) continue;
+    const { revision } = stateBeforeDeletion;
     return noSuchKeyError(`${message}: its deletion began at revision ${revision + 1}`, [
       views.length === 1
         ? `Add --revision ${revision} to get the state before the deletion.`
-        : `Append @${revision} to the argument for ${each.title} to compare its state before the deletion.`,
+        : `Append @${revision} to the argument for ${candidateView.title} to compare its state before the deletion.`,
     ]);
   }
   if (namespace !== undefined) {
@@ -111,8 +112,8 @@ export async function emptyRangeError(
       ]);
     }
   }
-  const unknown = words === undefined || places.length > 0 ? [] : unknownResourceHint(view, words);
-  return noSuchKeyError(message, [...unknown, LS, '`etcd-kloset log` shows the history of a key.']);
+  const resourceHints = words === undefined || places.length > 0 ? [] : unknownResourceHint(view, words);
+  return noSuchKeyError(message, [...resourceHints, LS, '`etcd-kloset log` shows the history of a key.']);
 }
 
 const MAX_NAMESPACES = 5;
@@ -124,10 +125,10 @@ async function findNamespacesWithName(
 ): Promise<readonly string[]> {
   const namespaces = new Set<string>();
   for (const view of views) {
-    for (const place of places) {
-      const { namespace, name } = parseObjectKey(place, view.kubernetes) ?? {};
+    for (const candidateKey of places) {
+      const { namespace, name } = parseObjectKey(candidateKey, view.kubernetes) ?? {};
       if (namespace === undefined || name === undefined || name === '') continue;
-      const folder = place.slice(0, -`${namespace}/${name}`.length);
+      const folder = candidateKey.slice(0, -`${namespace}/${name}`.length);
       for await (const block of view.entries({ prefix: Buffer.from(folder) }))
         for (const { latin1: key } of block) {
           const [keyNamespace, keyName, ...extraParts] = key.slice(folder.length).split('/');
@@ -139,8 +140,9 @@ async function findNamespacesWithName(
 }
 
 function adviseOtherNamespaces(namespaces: readonly string[]): string {
-  const [first] = namespaces as [string];
-  if (namespaces.length === 1) return `It is in namespace ${first}: add --namespace ${first}.`;
+  const [firstNamespace] = namespaces as [string];
+  if (namespaces.length === 1)
+    return `It is in namespace ${firstNamespace}: add --namespace ${firstNamespace}.`;
   const shownNames = namespaces.slice(0, MAX_NAMESPACES).join(', ');
   const omittedCount = namespaces.length - MAX_NAMESPACES;
   return `It exists in several namespaces. Choose one with --namespace: ${shownNames}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}.`;
@@ -149,7 +151,7 @@ function adviseOtherNamespaces(namespaces: readonly string[]): string {
 async function isFolder(view: KeyView, key: Uint8Array): Promise<boolean> {
   if (key.length === 0) return false;
   const prefix = key.at(-1) === 0x2f ? key : Buffer.concat([key, Buffer.from('/')]);
-  return (await firstKeyWithPrefix(view, prefix)) !== undefined;
+  return (await findFirstKeyWithPrefix(view, prefix)) !== undefined;
 }
 
 /**
@@ -189,18 +191,21 @@ export async function findRevisionBeforeDeletion(
 ): Promise<BeforeDeletion | undefined> {
   const revisionBeforeTermination =
     namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
-  const last = revisionBeforeTermination ?? view.revision;
-  const deleted = (await view.deleted?.(createDataKeyFilter(view, isMeant))) ?? [];
-  const deletedKeys = namespace === undefined ? deleted : await omitAutoRecreatedObjects(view, deleted);
+  const lastRevision = revisionBeforeTermination ?? view.revision;
+  const deletions = (await view.deleted?.(createDataKeyFilter(view, isMeant))) ?? [];
+  const deletedKeys = namespace === undefined ? deletions : await omitAutoRecreatedObjects(view, deletions);
   const countKeysAliveAt = (revision: number): number =>
     deletedKeys.filter(({ entry, at }) => entry.createRevision <= revision && revision < at).length;
-  const fullest = findRevisionWithMostKeys(last, deletedKeys);
-  const objects = countKeysAliveAt(last);
+  const fullestRevision = findRevisionWithMostKeys(lastRevision, deletedKeys);
+  const objects = countKeysAliveAt(lastRevision);
   // Individual objects are deleted every day, so prefer the newer revision while it has more than half of
   // them.
-  if (revisionBeforeTermination !== undefined && (fullest === undefined || objects * 2 > fullest.objects))
+  if (
+    revisionBeforeTermination !== undefined &&
+    (fullestRevision === undefined || objects * 2 > fullestRevision.objects)
+  )
     return { revision: revisionBeforeTermination, objects, isOfNamespace: true };
-  return fullest && { ...fullest, isOfNamespace: revisionBeforeTermination !== undefined };
+  return fullestRevision && { ...fullestRevision, isOfNamespace: revisionBeforeTermination !== undefined };
 }
 
 /** Excludes noise and the Namespace object: an empty namespace does not count as lost data. */
@@ -210,8 +215,8 @@ function createDataKeyFilter(
 ): (latin1: string) => boolean {
   return (key) => {
     if (!isMeant(key)) return false;
-    const place = parseObjectKey(key, kubernetes);
-    return place === undefined || (place.resource !== 'namespaces' && !isNoisyResource(place));
+    const parsedKey = parseObjectKey(key, kubernetes);
+    return parsedKey === undefined || (parsedKey.resource !== 'namespaces' && !isNoisyResource(parsedKey));
   };
 }
 
@@ -245,17 +250,22 @@ function findRevisionWithMostKeys(
       { at, by: -1 },
     ])
     .sort((a, b) => a.at - b.at);
-  let fullest: Pick<BeforeDeletion, 'revision' | 'objects'> | undefined;
+  let fullestRevision: Pick<BeforeDeletion, 'revision' | 'objects'> | undefined;
   let objects = 0;
-  let since = 0;
+  let sinceRevision = 0;
   for (const { at, by } of changes) {
     const revision = Math.min(at - 1, last);
-    if (at > since && since <= last && objects > 0 && objects >= (fullest?.objects ?? 0))
-      fullest = { revision, objects };
+    if (
+      at > sinceRevision &&
+      sinceRevision <= last &&
+      objects > 0 &&
+      objects >= (fullestRevision?.objects ?? 0)
+    )
+      fullestRevision = { revision, objects };
     objects += by;
-    since = at;
+    sinceRevision = at;
   }
-  return fullest;
+  return fullestRevision;
 }
 
 /**
@@ -264,7 +274,7 @@ function findRevisionWithMostKeys(
  */
 async function findRevisionBeforeTermination(view: KeyView, namespace: string): Promise<number | undefined> {
   let end: number | undefined;
-  for (const version of (await versionsOfNamespace(view, namespace)).toReversed()) {
+  for (const version of (await readNamespaceVersions(view, namespace)).toReversed()) {
     if (version.modRevision > view.revision) continue;
     if (!version.isDeleted && !(await isBeingDeleted(view, version))) return end;
     end = version.modRevision - 1;
@@ -272,7 +282,10 @@ async function findRevisionBeforeTermination(view: KeyView, namespace: string): 
   return undefined;
 }
 
-export async function versionsOfNamespace(view: KeyView, namespace: string): Promise<readonly KeyVersion[]> {
+export async function readNamespaceVersions(
+  view: KeyView,
+  namespace: string,
+): Promise<readonly KeyVersion[]> {
   for (const prefix of view.kubernetes) {
     const versions = await view.versions(Buffer.from(`${prefix}namespaces/${namespace}`));
     if (versions.length > 0) return versions;

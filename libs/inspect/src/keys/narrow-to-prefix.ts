@@ -6,9 +6,9 @@ import {
   SnapshotOperationError,
   startsWith,
 } from '@etcd-kloset/snapshot-io';
-import { revisionRange } from '@etcd-kloset/restore';
+import { getRevisionRange } from '@etcd-kloset/restore';
 import { formatKey } from './key-text.ts';
-import { latin1 } from './key-view.ts';
+import { decodeLatin1 } from './key-view.ts';
 
 /**
  * Narrows a snapshot to the keys with a prefix, including their history. A restore of the result reads no
@@ -26,7 +26,7 @@ export async function narrowToPrefix(
   if (summary.encoding !== 'rows')
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
-  const live = new LiveKeys();
+  const liveKeys = new LiveKeys();
   let total = 0;
   /** The revision of the first deletion after the last write. */
   let deletedFrom = 0;
@@ -43,13 +43,13 @@ export async function narrowToPrefix(
       }
       if (!startsWith(key, 0, key.length, prefix)) return;
       markLive(rowTrackers[chunk]!, row, rows.size(row));
-      live.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), 0);
+      liveKeys.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), 0);
       deletedFrom = rows.isTombstone(row) ? deletedFrom || rows.main(row) : 0;
       total++;
     },
     signal,
   );
-  const keys = live.countByGroup(1)[0]!;
+  const keys = liveKeys.countByGroup(1)[0]!;
   if (keys === 0) throw noKeysWithPrefixError(snapshot, prefix, deletedFrom - 1);
   return {
     ...snapshot,
@@ -74,10 +74,10 @@ function noKeysWithPrefixError(
   before: number,
 ): SnapshotOperationError {
   const { id, revision } = summary;
-  const isHeld = before >= revisionRange(original?.summary ?? summary).from;
+  const isHeld = before >= getRevisionRange(original?.summary ?? summary).from;
   return new SnapshotOperationError(
     'look.no-such-key',
-    `no key begins with ${formatKey(latin1(prefix))} in snapshot ${id}, at revision ${revision}${isHeld ? `: their deletion began at revision ${before + 1}` : ''}`,
+    `no key begins with ${formatKey(decodeLatin1(prefix))} in snapshot ${id}, at revision ${revision}${isHeld ? `: their deletion began at revision ${before + 1}` : ''}`,
     {
       advice: isHeld
         ? `Add --revision ${before} to get the state before the deletion.`

@@ -9,9 +9,15 @@ import {
 } from '@etcd-kloset/kubernetes';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type CompareOptions } from './compare-views.ts';
-import { firstKeyWithPrefix, type KeyEntry, type KeyVersion, type KeyView, latin1 } from './key-view.ts';
+import {
+  findFirstKeyWithPrefix,
+  type KeyEntry,
+  type KeyVersion,
+  type KeyView,
+  decodeLatin1,
+} from './key-view.ts';
 import { parseKey } from './key-text.ts';
-import { missingKeyError, emptyRangeError, versionsOfNamespace } from './missing-key-errors.ts';
+import { missingKeyError, emptyRangeError, readNamespaceVersions } from './missing-key-errors.ts';
 
 const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions/';
 
@@ -27,12 +33,12 @@ export async function findEntriesByName(
   words: string,
   namespace?: string,
 ): Promise<readonly KeyEntry[]> {
-  const find = async (key: Uint8Array): Promise<readonly KeyEntry[]> => {
+  const findKeyEntries = async (key: Uint8Array): Promise<readonly KeyEntry[]> => {
     const entry = await findEntry(view, key);
     return entry === undefined ? [] : [entry];
   };
   return resolveName(view, words, namespace, {
-    find,
+    find: findKeyEntries,
     findBelow: (prefix) => listEntriesWithPrefix(view, prefix),
   });
 }
@@ -43,10 +49,12 @@ export async function findVersionsByName(
   words: string,
   namespace?: string,
 ): Promise<readonly KeyVersion[]> {
-  const find = (key: Uint8Array): Promise<readonly KeyVersion[]> => view.versions(key);
+  const findKeyVersions = (key: Uint8Array): Promise<readonly KeyVersion[]> => view.versions(key);
   const findBelow = async (prefix: Uint8Array): Promise<readonly KeyVersion[]> =>
-    (await Promise.all((await listEntriesWithPrefix(view, prefix)).map(({ key }) => find(key)))).flat();
-  return resolveName(view, words, namespace, { find, findBelow });
+    (
+      await Promise.all((await listEntriesWithPrefix(view, prefix)).map(({ key }) => findKeyVersions(key)))
+    ).flat();
+  return resolveName(view, words, namespace, { find: findKeyVersions, findBelow });
 }
 
 /**
@@ -65,7 +73,7 @@ export async function expandKindAndNames(
     defined: () => (customResources ??= readCustomResources(view)),
   };
   const isKind = async (word: string): Promise<boolean> =>
-    (await candidateKeysForName(word, options)).length > 0;
+    (await listCandidateKeysForName(word, options)).length > 0;
   if ((await findEntry(view, parseKey(kind))) !== undefined || !(await isKind(kind))) return words;
   for (const name of names) if (await isKind(name)) return words;
   return names.map((name) => `${kind}/${name}`);
@@ -80,21 +88,21 @@ async function resolveName<Found extends KeyEntry>(
   const literalKey = parseKey(words);
   const exactMatches = await find(literalKey);
   if (exactMatches.length > 0) return exactMatches;
-  const places = await candidateKeysForName(words, {
+  const candidateKeys = await listCandidateKeysForName(words, {
     namespace,
     prefixes: view.kubernetes,
     defined: () => readCustomResources(view),
   });
-  for (const place of places) {
-    const matches = await (place.endsWith('/') ? findBelow : find)(Buffer.from(place));
+  for (const candidateKey of candidateKeys) {
+    const matches = await (candidateKey.endsWith('/') ? findBelow : find)(Buffer.from(candidateKey));
     if (matches.length > 0) return matches;
   }
-  throw await missingKeyError(view, words, { typed: literalKey, places, namespace });
+  throw await missingKeyError(view, words, { typed: literalKey, places: candidateKeys, namespace });
 }
 
 export async function findEntry(view: KeyView, key: Uint8Array): Promise<KeyEntry | undefined> {
-  const first = await firstKeyWithPrefix(view, key);
-  return first?.latin1 === latin1(key) ? first : undefined;
+  const firstKey = await findFirstKeyWithPrefix(view, key);
+  return firstKey?.latin1 === decodeLatin1(key) ? firstKey : undefined;
 }
 
 export async function listEntriesWithPrefix(
@@ -126,7 +134,7 @@ export async function resolveKeyRange(
 ): Promise<NamedRange> {
   if (words === undefined && namespace === undefined) return {};
   const prefixes = [...new Set(views.flatMap(({ kubernetes }) => kubernetes))];
-  const isWanted = namespace === undefined ? undefined : namespaceKeyFilter(namespace, prefixes);
+  const isWanted = namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, prefixes);
   const ranges: NamedRange[] = [];
   if (words === undefined) ranges.push({ isWanted });
   else {
@@ -135,30 +143,30 @@ export async function resolveKeyRange(
     ranges.push({ prefix: literalKey, isWanted });
   }
   for (const range of ranges) if (await hasKeysInRange(views, range)) return range;
-  const places =
+  const candidateKeys =
     words === undefined || isPrefix
       ? []
-      : await candidateKeysForName(words, {
+      : await listCandidateKeysForName(words, {
           namespace,
           prefixes,
           defined: () => readCustomResources(...views),
         });
-  for (const place of places) {
-    const isOne = !place.endsWith('/');
-    const exactKey = latin1(Buffer.from(place));
+  for (const candidateKey of candidateKeys) {
+    const isOne = !candidateKey.endsWith('/');
+    const exactKey = decodeLatin1(Buffer.from(candidateKey));
     const range = {
-      prefix: Buffer.from(place),
+      prefix: Buffer.from(candidateKey),
       ...(isOne && { isWanted: (key: string) => key === exactKey }),
     };
     if (await hasKeysInRange(views, range)) return range;
     ranges.push(range);
   }
   const isInAnyRange = (key: string): boolean => ranges.some((range) => isInKeyRange(range, key));
-  throw await emptyRangeError(views, words, { places, namespace, isMeant: isInAnyRange });
+  throw await emptyRangeError(views, words, { places: candidateKeys, namespace, isMeant: isInAnyRange });
 }
 
 export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boolean {
-  return key.startsWith(latin1(prefix)) && isWanted?.(key) !== false;
+  return key.startsWith(decodeLatin1(prefix)) && isWanted?.(key) !== false;
 }
 
 /**
@@ -191,10 +199,16 @@ async function hasKeysInRange(views: readonly KeyView[], { prefix, isWanted }: N
 }
 
 /** Returns a predicate that matches the keys in a namespace and the key of the Namespace object itself. */
-export function namespaceKeyFilter(namespace: string, prefixes: readonly string[]): (key: string) => boolean {
+export function createNamespaceKeyFilter(
+  namespace: string,
+  prefixes: readonly string[],
+): (key: string) => boolean {
   return (key) => {
-    const place = parseObjectKey(key, prefixes);
-    return place?.namespace === namespace || (place?.resource === 'namespaces' && place.name === namespace);
+    const parsedKey = parseObjectKey(key, prefixes);
+    return (
+      parsedKey?.namespace === namespace ||
+      (parsedKey?.resource === 'namespaces' && parsedKey.name === namespace)
+    );
   };
 }
 
@@ -207,7 +221,7 @@ interface PlaceOptions {
 }
 
 /** Returns the keys at which a kubectl-style name could be stored. Empty if the name is not a resource. */
-export async function candidateKeysForName(
+export async function listCandidateKeysForName(
   words: string,
   { namespace, prefixes, defined }: PlaceOptions,
 ): Promise<readonly string[]> {
@@ -274,15 +288,15 @@ export async function readApiServicesAndCrds(
     listEntriesWithPrefix(view, Buffer.from(prefix + API_SERVICES)),
   );
   return {
-    apiServices: new Set((await Promise.all(services)).flat().map(lastPathComponent)),
+    apiServices: new Set((await Promise.all(services)).flat().map(getLastPathComponent)),
     customResources: await readResourcesFromCrds(
       view,
-      (await listCrdEntries(view)).filter((entry) => resourceNames.has(lastPathComponent(entry))),
+      (await listCrdEntries(view)).filter((entry) => resourceNames.has(getLastPathComponent(entry))),
     ),
   };
 }
 
-function lastPathComponent({ latin1: key }: KeyEntry): string {
+function getLastPathComponent({ latin1: key }: KeyEntry): string {
   return key.slice(key.lastIndexOf('/') + 1);
 }
 
@@ -293,6 +307,6 @@ export async function listEntriesForNameLookup(
   view: KeyView,
   namespace: string | undefined,
 ): Promise<readonly KeyEntry[]> {
-  const versions = namespace === undefined ? [] : await versionsOfNamespace(view, namespace);
+  const versions = namespace === undefined ? [] : await readNamespaceVersions(view, namespace);
   return [...(await listCrdEntries(view)), ...versions.filter(({ isDeleted }) => !isDeleted)];
 }

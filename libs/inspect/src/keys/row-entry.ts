@@ -58,7 +58,7 @@ export function isSameRow(a: KeyEntry, b: KeyEntry): boolean {
  * @param rows sorted by key, then by revision
  * @param sourceOf maps a chunk number to its `source`
  */
-export async function* liveKeysAt(
+export async function* iterateLiveKeysAt(
   revision: number,
   rows: Iterable<KeyRow>,
   sourceOf: (chunk: number) => string,
@@ -80,27 +80,27 @@ export async function* liveKeysAt(
     }
     block.newest = new RowEntry(row, sourceOf(row.chunk), '');
   }
-  const last = block.takeEntries();
-  if (last.length > 0) yield last;
+  const lastEntries = block.takeEntries();
+  if (lastEntries.length > 0) yield lastEntries;
 }
 
 /**
  * Returns the newest deletion up to a revision of each key whose version before it is still in `rows`. Parameters are
- * as for `liveKeysAt`.
+ * as for `iterateLiveKeysAt`.
  */
-export function deletedKeysAt(
+export function listDeletedKeysAt(
   revision: number,
   rows: Iterable<KeyRow>,
   sourceOf: (chunk: number) => string,
   isWanted: (latin1: string) => boolean,
   withRecreated = false,
 ): readonly DeletedKey[] {
-  const deleted: DeletedKey[] = [];
+  const deletedKeys: DeletedKey[] = [];
   let version: RowEntry | undefined;
   let deletion: DeletedKey | undefined;
   const finishKey = (): void => {
     if (deletion !== undefined && (withRecreated || version === undefined) && isWanted(deletion.entry.latin1))
-      deleted.push(deletion);
+      deletedKeys.push(deletion);
     version = deletion = undefined;
   };
   for (const row of rows) {
@@ -114,7 +114,7 @@ export function deletedKeysAt(
     }
   }
   finishKey();
-  return deleted;
+  return deletedKeys;
 }
 
 /**

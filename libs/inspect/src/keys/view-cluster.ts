@@ -15,7 +15,7 @@ import {
   type KeyRange,
   type KeyVersion,
   type KeyView,
-  latin1,
+  decodeLatin1,
   type ValueCallback,
 } from './key-view.ts';
 import { type ViewOptions } from './view-snapshot.ts';
@@ -83,18 +83,18 @@ class LiveView implements ClusterView {
 
   /** Detects the prefixes of Kubernetes API servers from the first key of each top-level folder. */
   async detectKubernetesPrefixes(): Promise<void> {
-    let from = '/';
+    let startKey = '/';
     for (let folder = 0; folder < MOST_FOLDERS; folder++) {
-      const { keys } = await this.#readKeyPage(this, { from, to: '0' }, { limit: 1 });
-      const [first] = keys;
-      if (first === undefined) return;
-      const key = latin1(first.key);
+      const { keys } = await this.#readKeyPage(this, { from: startKey, to: '0' }, { limit: 1 });
+      const [firstKey] = keys;
+      if (firstKey === undefined) return;
+      const key = decodeLatin1(firstKey.key);
       const prefix =
-        KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(first);
+        KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(firstKey);
       if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
       const slash = key.indexOf('/', 1);
       const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);
-      from =
+      startKey =
         skippedPrefix === '' ? `${key}\0` : toKeyBounds({ prefix: Buffer.from(skippedPrefix, 'latin1') }).to!;
     }
   }
@@ -102,17 +102,17 @@ class LiveView implements ClusterView {
   async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
     const bounds = toKeyBounds(range);
     const listing: Listing = { revision: this.revision };
-    let from = bounds.from;
-    let place = 0;
+    let startKey = bounds.from;
+    let position = 0;
     for (let hasMore = true; hasMore;) {
       const page = await unlessAborted(
-        this.#readKeyPage(listing, { ...bounds, from }, { limit: PAGE_KEYS, keysOnly: true }),
+        this.#readKeyPage(listing, { ...bounds, from: startKey }, { limit: PAGE_KEYS, keysOnly: true }),
         range.signal,
       );
-      const entries = page.keys.map((each) => new LiveEntry(each, listing, place++));
+      const entries = page.keys.map((each) => new LiveEntry(each, listing, position++));
       if (entries.length > 0) yield entries;
       hasMore = page.more;
-      from = `${entries.at(-1)?.latin1 ?? ''}\0`;
+      startKey = `${entries.at(-1)?.latin1 ?? ''}\0`;
     }
   }
 
@@ -184,8 +184,8 @@ class LiveView implements ClusterView {
   /** Reads the values of adjacent entries. It may return fewer than requested, but at least the first. */
   async #readAdjacentValues(entries: readonly LiveEntry[]): Promise<readonly StoredKey[]> {
     try {
-      const [{ latin1: from, listing }] = entries as [LiveEntry];
-      const bounds = { from, to: `${entries.at(-1)!.latin1}\0` };
+      const [{ latin1: startKey, listing }] = entries as [LiveEntry];
+      const bounds = { from: startKey, to: `${entries.at(-1)!.latin1}\0` };
       return (await this.#readKeyPage(listing, bounds, { limit: entries.length })).keys;
     } catch (error) {
       if (!(error instanceof SnapshotOperationError) || error.code !== 'moment.compacted') throw error;
@@ -220,7 +220,7 @@ class LiveEntry implements KeyVersion {
   readonly place: number;
 
   constructor(storedKey: StoredKey, listing: Listing, place: number) {
-    this.latin1 = latin1(storedKey.key);
+    this.latin1 = decodeLatin1(storedKey.key);
     this.createRevision = Number(storedKey.createRevision);
     this.modRevision = Number(storedKey.modRevision);
     this.version = Number(storedKey.version);
@@ -246,12 +246,13 @@ function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] 
     return { entry, at };
   });
   const runs: RequestedEntry[][] = [];
-  let before: LiveEntry | undefined;
-  for (const each of requestedEntries.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
-    const { listing, place } = each.entry;
-    if (before?.listing === listing && before.place + 1 === place) runs.at(-1)!.push(each);
-    else runs.push([each]);
-    before = each.entry;
+  let previousEntry: LiveEntry | undefined;
+  for (const requestedEntry of requestedEntries.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
+    const { listing, place } = requestedEntry.entry;
+    if (previousEntry?.listing === listing && previousEntry.place + 1 === place)
+      runs.at(-1)!.push(requestedEntry);
+    else runs.push([requestedEntry]);
+    previousEntry = requestedEntry.entry;
   }
   return runs;
 }

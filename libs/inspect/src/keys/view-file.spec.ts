@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
-import { bumpedRow, openSnapshot } from '@etcd-kloset/restore';
+import { buildBumpedRow, openSnapshot } from '@etcd-kloset/restore';
 import {
   buildBboltFile,
   buildEtcdFile,
@@ -57,7 +57,7 @@ it('a view of a file reads any data directory that contains a database', async (
 });
 
 it('a view of a file does not list the empty row of a revision bump as a key, in a file or a snapshot', async () => {
-  const { key, value } = bumpedRow(1_000_000_009);
+  const { key, value } = buildBumpedRow(1_000_000_009);
   const rows = [encodeRow({ main: 7, key: 'a', value: '1' }), [key, value] as const];
   const file = scratch.writeNamedFile('bumped.db', buildBboltFile({ ...OTHER_BUCKETS, key: rows }));
   const test = await makeTestStore();

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { iterateRowsByKey } from '@etcd-kloset/kloset';
 import { badFileError, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { DatabaseFile, type FileIndex, type ViewFileOptions } from './database-file.ts';
-import { toKeyBounds, type KeyView, latin1 } from './key-view.ts';
-import { liveKeysAt, deletedKeysAt, RowEntry } from './row-entry.ts';
+import { toKeyBounds, type KeyView, decodeLatin1 } from './key-view.ts';
+import { iterateLiveKeysAt, listDeletedKeysAt, RowEntry } from './row-entry.ts';
 
 /** The scan is retried because a running etcd may overwrite a page while it is being read. */
 const MAX_ATTEMPTS = 3;
@@ -71,23 +71,36 @@ async function createRowsView(
     throw database.undecodableError('some of its rows are not in the encoding that etcd writes');
   };
   const sources = chunks.map((_, at) => `${source}.${at}`);
-  const chunkSource = (chunk: number): string => sources[chunk]!;
+  const getChunkSource = (chunk: number): string => sources[chunk]!;
   return {
     title,
     revision,
     compactRevision,
     kubernetes,
     entries: (range = {}) =>
-      liveKeysAt(revision, iterateRowsByKey(chunks, toKeyBounds(range), onRaw), chunkSource, range.signal),
+      iterateLiveKeysAt(
+        revision,
+        iterateRowsByKey(chunks, toKeyBounds(range), onRaw),
+        getChunkSource,
+        range.signal,
+      ),
     read: (entries, take, signal = options.signal) => database.read(entries, take, signal),
     versions(key) {
-      const from = latin1(key);
-      const rows = iterateRowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
-      return Promise.resolve(Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key)));
+      const startKey = decodeLatin1(key);
+      const rows = iterateRowsByKey(chunks, { from: startKey, to: `${startKey}\0` }, onRaw);
+      return Promise.resolve(
+        Array.from(rows, (row) => new RowEntry(row, getChunkSource(row.chunk), row.key)),
+      );
     },
     deleted: (isWanted, withRecreated) =>
       Promise.resolve(
-        deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted, withRecreated),
+        listDeletedKeysAt(
+          revision,
+          iterateRowsByKey(chunks, {}, onRaw),
+          getChunkSource,
+          isWanted,
+          withRecreated,
+        ),
       ),
     close: () => database.close(),
   };

@@ -14,7 +14,7 @@ import {
   type TestStore,
   type Write,
 } from '@etcd-kloset/snapshot-io/testing';
-import { type KeyEntry, type KeyRange, type KeyView, latin1 } from './key-view.ts';
+import { type KeyEntry, type KeyRange, type KeyView, decodeLatin1 } from './key-view.ts';
 import { isSameRow } from './row-entry.ts';
 import { viewFile } from './view-file.ts';
 import { type ViewOptions, viewSnapshot } from './view-snapshot.ts';
@@ -171,7 +171,7 @@ describe.each([
     });
     expect(expected.length).toBeGreaterThan(0);
     const looked = await look(1, { revision });
-    const deleted = await looked.deleted!((key) => key !== latin1(Buffer.from('/unchanged')));
+    const deleted = await looked.deleted!((key) => key !== decodeLatin1(Buffer.from('/unchanged')));
     const found = deleted.map(({ entry, at }) => [keyFor(entry), entry.modRevision, at]);
     expect(found.sort()).toEqual(expected.sort());
     expect(await looked.deleted!(() => false)).toEqual([]);

@@ -12,12 +12,12 @@ import {
   abortableCluster,
   type OpenedSnapshot,
   SnapshotOperationError,
-  kubernetesKeyPrefixes,
+  listKubernetesKeyPrefixes,
 } from '@etcd-kloset/snapshot-io';
-import { extendToRevision, revisionRange, type WantedChunks } from '@etcd-kloset/restore';
-import { toKeyBounds, type KeyEntry, type KeyView, latin1, type ValueCallback } from './key-view.ts';
+import { extendToRevision, getRevisionRange, type WantedChunks } from '@etcd-kloset/restore';
+import { toKeyBounds, type KeyEntry, type KeyView, decodeLatin1, type ValueCallback } from './key-view.ts';
 import { cacheKeys, readCachedKeys, countRows } from './key-list-cache.ts';
-import { liveKeysAt, deletedKeysAt, RowEntry } from './row-entry.ts';
+import { iterateLiveKeysAt, listDeletedKeysAt, RowEntry } from './row-entry.ts';
 
 export interface ViewOptions {
   /** Any revision in the snapshot or in the change log after it. Default: the snapshot's last revision. */
@@ -53,7 +53,7 @@ export async function viewSnapshot(
   const { signal } = options;
   if (baseSnapshot.summary.encoding !== 'rows')
     throw opaqueSnapshotError(baseSnapshot.summary.id, 'it is an opaque snapshot, stored without decoding');
-  const revision = options.revision ?? revisionRange(baseSnapshot.summary).to;
+  const revision = options.revision ?? getRevisionRange(baseSnapshot.summary).to;
   const snapshot = await extendToRevision(baseSnapshot, revision, signal);
   const { summary, map } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
@@ -71,7 +71,7 @@ export async function viewSnapshot(
   const onRaw = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
-  const chunkSource = (chunk: number): string =>
+  const getChunkSource = (chunk: number): string =>
     `${chunk < baseChunkCount ? '' : CHANGE_LOG_TAG}${map.rowChunks[chunk]!.digest}`;
 
   return {
@@ -81,15 +81,15 @@ export async function viewSnapshot(
       cachedKeys!.byteLength + countRows(map) * SECTION_ROW_BYTES,
     revision,
     compactRevision: summary.compactRevision,
-    kubernetes: (summary.kubernetes?.keys ?? 0) > 0 ? kubernetesKeyPrefixes(summary) : [],
+    kubernetes: (summary.kubernetes?.keys ?? 0) > 0 ? listKubernetesKeyPrefixes(summary) : [],
 
     entries(range = {}) {
       if (cachedKeys !== undefined) return cachedKeys.entries(range);
       const bounds = toKeyBounds(range);
-      const entries = liveKeysAt(
+      const entries = iterateLiveKeysAt(
         revision,
         iterateRowsByKey(chunks!, bounds, onRaw),
-        chunkSource,
+        getChunkSource,
         range.signal,
       );
       const areAll = bounds.from === '' && bounds.to === undefined;
@@ -99,18 +99,18 @@ export async function viewSnapshot(
     read: (entries, take, stop = signal) => readValues(snapshot.cluster, sizes, entries, take, stop),
 
     async versions(key: Uint8Array) {
-      const from = latin1(key);
+      const startKey = decodeLatin1(key);
       chunks ??= await readChunks();
-      const rows = iterateRowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
-      return Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key));
+      const rows = iterateRowsByKey(chunks, { from: startKey, to: `${startKey}\0` }, onRaw);
+      return Array.from(rows, (row) => new RowEntry(row, getChunkSource(row.chunk), row.key));
     },
 
     async deleted(isWanted, withRecreated) {
       chunks ??= await readChunks();
-      return deletedKeysAt(
+      return listDeletedKeysAt(
         revision,
         iterateRowsByKey(chunks, {}, onRaw),
-        chunkSource,
+        getChunkSource,
         isWanted,
         withRecreated,
       );
@@ -133,27 +133,31 @@ export async function readValues(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { store, ring, id } = abortableCluster(cluster, signal);
-  const byChunk = new Map<string, number[]>();
-  for (const [at, entry] of entries.entries()) {
+  const positionsByChunk = new Map<string, number[]>();
+  for (const [index, entry] of entries.entries()) {
     const digest = asRowEntry(entry).source.replace(CHANGE_LOG_TAG, '');
-    const positions = byChunk.get(digest);
-    if (positions === undefined) byChunk.set(digest, [at]);
-    else positions.push(at);
+    const positions = positionsByChunk.get(digest);
+    if (positions === undefined) positionsByChunk.set(digest, [index]);
+    else positions.push(index);
   }
   const keys = { store: ring.store, cluster: id };
-  await forEachConcurrently([...byChunk], { atOnce: CHUNKS_AT_ONCE }, async ([digest, positions]) => {
-    const bytes = await readChunk({ store, id }, digest, sizes.get(digest));
-    const values = openChunk(
-      bytes,
-      (epoch) => ring.dataPrivateKey(epoch),
-      keys,
-      chunkName(id, digest),
-    ).values();
-    for (const at of positions) {
-      const { valueStart, valueSize } = asRowEntry(entries[at]!);
-      await take(at, values.subarray(valueStart, valueStart + valueSize));
-    }
-  });
+  await forEachConcurrently(
+    [...positionsByChunk],
+    { atOnce: CHUNKS_AT_ONCE },
+    async ([digest, positions]) => {
+      const bytes = await readChunk({ store, id }, digest, sizes.get(digest));
+      const values = openChunk(
+        bytes,
+        (epoch) => ring.dataPrivateKey(epoch),
+        keys,
+        chunkName(id, digest),
+      ).values();
+      for (const index of positions) {
+        const { valueStart, valueSize } = asRowEntry(entries[index]!);
+        await take(index, values.subarray(valueStart, valueStart + valueSize));
+      }
+    },
+  );
 }
 
 /** Lists the chunks that hold the values of the entries and may be in cold storage. */

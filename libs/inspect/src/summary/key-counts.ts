@@ -11,7 +11,7 @@ import {
   abortableCluster,
   type Observer,
   type OpenedSnapshot,
-  kubernetesKeyPrefixes,
+  listKubernetesKeyPrefixes,
   startsWith,
 } from '@etcd-kloset/snapshot-io';
 
@@ -54,24 +54,25 @@ export async function countKeys(
   const { summary, map } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
   const groups = createPrefixGroups();
-  const apiServers = kubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));
-  const live = new LiveKeys();
-  const expected = map.rowChunks.reduce((sum, { objectSize }) => sum + objectSize, 0);
+  const apiServers = listKubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));
+  const liveKeys = new LiveKeys();
+  const expectedBytes = map.rowChunks.reduce((sum, { objectSize }) => sum + objectSize, 0);
   let bytes = 0;
   if (summary.encoding === 'rows') {
-    for (const [at, chunk] of map.rowChunks.entries()) {
+    for (const [index, chunk] of map.rowChunks.entries()) {
       signal?.throwIfAborted();
-      await countKeysInChunk(cluster, chunk, apiServers, groups, live);
+      await countKeysInChunk(cluster, chunk, apiServers, groups, liveKeys);
       bytes += chunk.objectSize;
-      progress?.({ stage: 'check', objects: at + 1, bytes, expected });
+      progress?.({ stage: 'check', objects: index + 1, bytes, expected: expectedBytes });
     }
   }
-  const alive = live.countByGroup(groups.all.length);
+  const liveCounts = liveKeys.countByGroup(groups.all.length);
   const prefixes = groups.all
-    .map((group, i): PrefixCounts => ({ ...group, keys: alive[i]! }))
+    .map((group, i): PrefixCounts => ({ ...group, keys: liveCounts[i]! }))
     .sort((a, b) => b.bytes - a.bytes || (a.prefix < b.prefix ? -1 : 1));
-  const sum = (field: 'keys' | 'rows' | 'bytes') => prefixes.reduce((total, each) => total + each[field], 0);
-  return { prefixes, keys: sum('keys'), rows: sum('rows'), bytes: sum('bytes') };
+  const sumField = (field: 'keys' | 'rows' | 'bytes') =>
+    prefixes.reduce((total, each) => total + each[field], 0);
+  return { prefixes, keys: sumField('keys'), rows: sumField('rows'), bytes: sumField('bytes') };
 }
 
 interface Group {
@@ -108,15 +109,15 @@ async function countKeysInChunk(
 
 function createPrefixGroups() {
   const groups: Group[] = [];
-  const byPrefix = new Map<string, number>();
+  const indexByPrefix = new Map<string, number>();
   return {
     all: groups,
     of(prefix: string): number {
-      const existingGroup = byPrefix.get(prefix);
+      const existingGroup = indexByPrefix.get(prefix);
       if (existingGroup !== undefined) return existingGroup;
       if (groups.length >= MOST_PREFIXES && prefix !== OTHER_PREFIXES) return this.of(OTHER_PREFIXES);
       groups.push({ prefix, rows: 0, bytes: 0 });
-      byPrefix.set(prefix, groups.length - 1);
+      indexByPrefix.set(prefix, groups.length - 1);
       return groups.length - 1;
     },
   };

@@ -82,7 +82,7 @@ export async function readKnownMembers(
   dataDir: string,
   walDir?: string,
 ): Promise<readonly KnownMember[] | string> {
-  const members = await readDatabase(dataDir, knownMembers);
+  const members = await readDatabase(dataDir, listKnownMembers);
   return typeof members === 'string' ? members : correctMembersFromRaft(members, dataDir, walDir);
 }
 
@@ -113,7 +113,7 @@ function scanMemberDatabase(
 ): MemberData {
   const seed = randomBytes(16);
   const keys = new LiveKeys(seed);
-  const at = { keyStart: 0, keyEnd: 0 };
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
   const alarms: StoredAlarm[] = [];
   const oldestRows: RowFingerprint[] = [];
   let revision = 0;
@@ -126,11 +126,12 @@ function scanMemberDatabase(
       if (name !== 'key' || !isRevisionKey(key, 0, key.length)) continue;
       revision = readMainRevision(key, 0);
       // A revision bump leaves a row without a key.
-      if (!findUserKey(value, 0, value.length, at) || at.keyStart === at.keyEnd) continue;
+      if (!findUserKey(value, 0, value.length, keyBounds) || keyBounds.keyStart === keyBounds.keyEnd)
+        continue;
       const crc = crc32c(value, crc32c(key));
       if (oldestRows.length < FINGERPRINTED_ROWS) oldestRows.push([revision, crc]);
       const version = deriveVersionTag(crc);
-      const userKey = value.subarray(at.keyStart, at.keyEnd);
+      const userKey = value.subarray(keyBounds.keyStart, keyBounds.keyEnd);
       keys.add(userKey, revision, readSubRevision(key, 0), key.length === TOMBSTONE_KEY_SIZE, version);
     }
   }
@@ -139,7 +140,7 @@ function scanMemberDatabase(
     writtenAt: mtime,
     bytes: size,
     state: { alarms, authEnabled },
-    members: knownMembers(buckets),
+    members: listKnownMembers(buckets),
     oldestRows,
     compare: async (snapshot, signal) => {
       const snapshotKeys = await collectSnapshotKeys(snapshot, seed, signal);
@@ -183,10 +184,10 @@ async function collectSnapshotKeys(
 ): Promise<LiveKeys | undefined> {
   if (summary.encoding !== 'rows') return undefined;
   const store = abortableCluster(cluster, signal);
-  const byDigest = new Map(map.rowChunks.map((chunk) => [chunk.digest, chunk]));
+  const chunksByDigest = new Map(map.rowChunks.map((chunk) => [chunk.digest, chunk]));
   const chunks = new RowChunks(
     map.rowChunks,
-    (digest) => readKeySection(store, byDigest.get(digest)!, signal),
+    (digest) => readKeySection(store, chunksByDigest.get(digest)!, signal),
     (section) => decodeRowsPayload(section, undefined),
   );
   const keys = new LiveKeys(seed);
@@ -212,6 +213,6 @@ async function collectSnapshotKeys(
   return keys;
 }
 
-function knownMembers(buckets: readonly BoltBucket[]): readonly KnownMember[] {
+function listKnownMembers(buckets: readonly BoltBucket[]): readonly KnownMember[] {
   return parseMembers((name) => buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows() ?? []);
 }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { type KeyEntry, type KeyView, latin1 } from '../keys/key-view.ts';
+import { type KeyEntry, type KeyView, decodeLatin1 } from '../keys/key-view.ts';
 
 /** Selects one key, or all keys with a prefix. */
 export interface KeyChoice {
@@ -23,18 +23,18 @@ export async function findSelectedKeysInBothViews(
 ): Promise<KeyPair[]> {
   const pairs = new Map<string, KeyPair>();
   for (const choice of choices) {
-    for await (const entry of selectedEntries(now, choice, signal)) {
+    for await (const entry of iterateSelectedEntries(now, choice, signal)) {
       pairs.set(entry.latin1, { latin1: entry.latin1, then: undefined, now: entry });
     }
-    for await (const entry of selectedEntries(snapshotView, choice, signal)) {
+    for await (const entry of iterateSelectedEntries(snapshotView, choice, signal)) {
       pairs.set(entry.latin1, { latin1: entry.latin1, then: entry, now: pairs.get(entry.latin1)?.now });
     }
   }
   return [...pairs.values()].sort((a, b) => (a.latin1 < b.latin1 ? -1 : 1));
 }
 
-async function* selectedEntries(view: KeyView, choice: KeyChoice, signal: AbortSignal | undefined) {
-  const requestedKey = latin1(choice.key);
+async function* iterateSelectedEntries(view: KeyView, choice: KeyChoice, signal: AbortSignal | undefined) {
+  const requestedKey = decodeLatin1(choice.key);
   for await (const block of view.entries({ prefix: choice.key, signal })) {
     for (const entry of block) {
       // An exact match sorts before all longer keys with the same prefix.
@@ -82,11 +82,11 @@ export async function planWriteBack(
 ): Promise<WriteBackPlan> {
   // Keys on both sides come first in both reads, so that their indexes match.
   const commonPairs = pairs.filter((pair) => pair.then !== undefined && pair.now !== undefined);
-  const missing = pairs.filter((pair) => pair.then !== undefined && pair.now === undefined);
+  const missingPairs = pairs.filter((pair) => pair.then !== undefined && pair.now === undefined);
   const skippedLeased = new Set(
-    missing.filter((pair) => pair.then!.lease !== 0n && !restoresLeased(pair.latin1)),
+    missingPairs.filter((pair) => pair.then!.lease !== 0n && !restoresLeased(pair.latin1)),
   );
-  const deletedPairs = missing.filter((pair) => !skippedLeased.has(pair));
+  const deletedPairs = missingPairs.filter((pair) => !skippedLeased.has(pair));
   const digests = Buffer.alloc(commonPairs.length * DIGEST_BYTES);
   const entriesNow = commonPairs.map((pair) => pair.now!);
   await now.read(entriesNow, (at, value) => void hashValue(value).copy(digests, at * DIGEST_BYTES), signal);
@@ -127,20 +127,20 @@ export async function skipChangedKeys(
   choices: readonly KeyChoice[],
   signal?: AbortSignal,
 ): Promise<WriteBackPlan> {
-  const byKey = new Map(plan.writes.map((pair) => [pair.latin1, pair]));
-  const changed = new Set(plan.writes.filter(({ now }) => now !== undefined));
+  const writesByKey = new Map(plan.writes.map((pair) => [pair.latin1, pair]));
+  const changedKeys = new Set(plan.writes.filter(({ now }) => now !== undefined));
   for (const choice of choices) {
-    for await (const { latin1: key, modRevision } of selectedEntries(earlierView, choice, signal)) {
-      const pair = byKey.get(key);
+    for await (const { latin1: key, modRevision } of iterateSelectedEntries(earlierView, choice, signal)) {
+      const pair = writesByKey.get(key);
       if (pair === undefined) continue;
-      if (pair.now === undefined) changed.add(pair);
-      else if (pair.now.modRevision === modRevision && modRevision <= lookedAt) changed.delete(pair);
+      if (pair.now === undefined) changedKeys.add(pair);
+      else if (pair.now.modRevision === modRevision && modRevision <= lookedAt) changedKeys.delete(pair);
     }
   }
   return {
     ...plan,
-    writes: plan.writes.filter((pair) => !changed.has(pair)),
-    changed: [...changed],
+    writes: plan.writes.filter((pair) => !changedKeys.has(pair)),
+    changed: [...changedKeys],
   };
 }
 

@@ -3,7 +3,7 @@ import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { parseLeaseTtls } from '@etcd-kloset/restore';
-import { type KeyView, latin1 } from '../keys/key-view.ts';
+import { type KeyView, decodeLatin1 } from '../keys/key-view.ts';
 import { viewCluster } from '../keys/view-cluster.ts';
 import { viewFile } from '../keys/view-file.ts';
 import { viewSnapshot } from '../keys/view-snapshot.ts';
@@ -53,11 +53,11 @@ export async function replacePrefix(
     } finally {
       client.close();
     }
-    const remaining = await findDifferences(source, connection, prefix, signal);
+    const remainingDifferences = await findDifferences(source, connection, prefix, signal);
     // A key whose lease has expired in the meantime is rightly missing.
     return {
       written: differences,
-      differing: remaining.filter(({ then, now }) => now !== undefined || then?.lease === 0n),
+      differing: remainingDifferences.filter(({ then, now }) => now !== undefined || then?.lease === 0n),
     };
   } finally {
     await source.close();
@@ -72,9 +72,13 @@ export interface PrefixChanges {
 }
 
 export function countChanges(differences: readonly KeyPair[]): PrefixChanges {
-  const created = differences.filter(({ now }) => now === undefined).length;
-  const deleted = differences.filter(({ then }) => then === undefined).length;
-  return { created, overwritten: differences.length - created - deleted, deleted };
+  const createdCount = differences.filter(({ now }) => now === undefined).length;
+  const deletedCount = differences.filter(({ then }) => then === undefined).length;
+  return {
+    created: createdCount,
+    overwritten: differences.length - createdCount - deletedCount,
+    deleted: deletedCount,
+  };
 }
 
 /** Counts what {@link replacePrefix} would change now, for a snapshot in a store. */
@@ -98,20 +102,25 @@ async function findDifferences(
   prefix: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<readonly KeyPair[]> {
-  const live = await viewCluster(connection, { signal });
+  const liveView = await viewCluster(connection, { signal });
   try {
-    const pairs = await findSelectedKeysInBothViews(source, live, [{ key: prefix, isPrefix: true }], signal);
+    const pairs = await findSelectedKeysInBothViews(
+      source,
+      liveView,
+      [{ key: prefix, isPrefix: true }],
+      signal,
+    );
     const choices = { overwrite: true, deleteExtra: true, restoresLeased: () => true, signal };
-    return (await planWriteBack(source, live, pairs, choices)).writes;
+    return (await planWriteBack(source, liveView, pairs, choices)).writes;
   } finally {
-    await live.close();
+    await liveView.close();
   }
 }
 
 async function readLeaseTtls(file: string): Promise<ReadonlyMap<bigint, number>> {
   await using handle = await open(file);
   for (const bucket of BoltFile.open(fileSource(handle.fd, (await handle.stat()).size)).buckets()) {
-    if (latin1(bucket.name) !== 'lease') continue;
+    if (decodeLatin1(bucket.name) !== 'lease') continue;
     return parseLeaseTtls(
       Array.from(bucket.rows(), ({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) })),
     );

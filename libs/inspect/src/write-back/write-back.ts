@@ -51,11 +51,11 @@ export async function writeBack(
 ): Promise<void> {
   for (const portion of splitIntoBatches(pairs, PORTION_BYTES, Infinity, estimateRequestBytes)) {
     const values = new Map<string, Uint8Array>();
-    const before = portion.flatMap((pair) => pair.then ?? []);
+    const backedUpEntries = portion.flatMap((pair) => pair.then ?? []);
     // Copy each value, so that a small value does not keep its whole chunk in memory.
     const rememberValue = (at: number, value: Uint8Array): void =>
-      void values.set(before[at]!.latin1, Buffer.from(value));
-    await snapshotView.read(before, rememberValue, options.signal);
+      void values.set(backedUpEntries[at]!.latin1, Buffer.from(value));
+    await snapshotView.read(backedUpEntries, rememberValue, options.signal);
     const writes = portion.map((pair): Write => ({ pair, value: values.get(pair.latin1) }));
     for (const group of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
       estimateRequestBytes(pair),
@@ -105,17 +105,17 @@ async function writeKeysInTransaction(
   while (remainingPairs.length > 0) {
     const pairs = remainingPairs.map(({ pair }) => pair);
     const keyWrites: KeyWrite[] = remainingPairs.map(({ pair, value }) => ({
-      key: keyBytes(pair),
+      key: toKeyBytes(pair),
       value,
       lease: chooseLease(pair, leases),
     }));
     const conditions = pairs.map((pair) => ({
-      key: keyBytes(pair),
+      key: toKeyBytes(pair),
       modRevision: getExpectedModRevision(pair),
     }));
     if (leases !== undefined)
       await Promise.all(
-        leasesToAttach(pairs, leases).map((id) => ensureLease(client, id, leaseTtl(id, leases))),
+        listLeasesToAttach(pairs, leases).map((id) => ensureLease(client, id, getLeaseTtl(id, leases))),
       );
     let currentKeys: readonly (StoredKey | undefined)[];
     try {
@@ -130,7 +130,7 @@ async function writeKeysInTransaction(
       if (error.code !== 'etcd.request-too-large') {
         if (
           wasRejectedByAnyMember(error) &&
-          (await hasAnyLeaseExpired(client, leasesToAttach(pairs, leases)))
+          (await hasAnyLeaseExpired(client, listLeasesToAttach(pairs, leases)))
         )
           continue;
         if (error.retryable) onOutcome(pairs, 'not known');
@@ -140,9 +140,9 @@ async function writeKeysInTransaction(
         onOutcome(pairs, 'too large');
         return;
       }
-      const half = remainingPairs.length >> 1;
-      await writeKeysInTransaction(client, remainingPairs.slice(0, half), options);
-      remainingPairs = remainingPairs.slice(half);
+      const halfCount = remainingPairs.length >> 1;
+      await writeKeysInTransaction(client, remainingPairs.slice(0, halfCount), options);
+      remainingPairs = remainingPairs.slice(halfCount);
       continue;
     }
     const isModRevisionUnchanged = (_: unknown, at: number): boolean =>
@@ -156,8 +156,8 @@ async function writeKeysInTransaction(
         },
       );
     }
-    for (const [at, write] of remainingPairs.entries()) {
-      if (isModRevisionUnchanged(write, at)) continue;
+    for (const [index, write] of remainingPairs.entries()) {
+      if (isModRevisionUnchanged(write, index)) continue;
       onOutcome([write.pair], (await hasTargetValue(client, write)) ? 'written' : 'changed');
     }
     remainingPairs = remainingPairs.filter(isModRevisionUnchanged);
@@ -169,12 +169,12 @@ async function writeKeysInTransaction(
  * response.
  */
 async function hasTargetValue(client: EtcdClient, { pair, value }: Write): Promise<boolean> {
-  const { keys } = await client.readKeys({ key: keyBytes(pair) });
+  const { keys } = await client.readKeys({ key: toKeyBytes(pair) });
   const now = keys[0]?.value;
   return now === undefined || value === undefined ? now === value : Buffer.compare(now, value) === 0;
 }
 
-function keyBytes({ latin1: key }: KeyPair): Buffer {
+function toKeyBytes({ latin1: key }: KeyPair): Buffer {
   return Buffer.from(key, 'latin1');
 }
 
@@ -189,7 +189,10 @@ function chooseLease({ then, now }: KeyPair, leases: WriteBackOptions['leases'])
 }
 
 /** Returns the leases that the write attaches, excluding those that existing keys keep. */
-function leasesToAttach(pairs: readonly KeyPair[], leases: WriteBackOptions['leases']): readonly bigint[] {
+function listLeasesToAttach(
+  pairs: readonly KeyPair[],
+  leases: WriteBackOptions['leases'],
+): readonly bigint[] {
   const ids = new Set(pairs.map((pair) => chooseLease(pair, leases)));
   return [...ids].filter((id) => typeof id === 'bigint' && id !== 0n) as bigint[];
 }
@@ -234,7 +237,7 @@ async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): 
  * Returns the TTL in seconds for granting a lease again. It is unknown if the lease expired before the
  * snapshot.
  */
-export function leaseTtl(lease: bigint, leases: ReadonlyMap<bigint, number>): number {
+export function getLeaseTtl(lease: bigint, leases: ReadonlyMap<bigint, number>): number {
   const ttl = leases.get(lease) ?? 0;
   return ttl > 0 ? ttl : LEASE_SECONDS;
 }

@@ -31,9 +31,9 @@ export async function recentArrivals(
   { client, prefix }: RedisHandle,
   store: string,
 ): Promise<RecentArrival[]> {
-  const since = Date.now() - RECENT_MS;
+  const sinceMs = Date.now() - RECENT_MS;
   const reply = await orRedisError(
-    client.zrangebyscore(keys.arrivals(prefix, store), since, '+inf', 'WITHSCORES'),
+    client.zrangebyscore(keys.arrivals(prefix, store), sinceMs, '+inf', 'WITHSCORES'),
   );
   return reply.flatMap((arrival, at) => {
     if (at % 2 === 1) return [];

@@ -37,8 +37,8 @@ export async function claimRunning(
     const claim = storedClaim === null ? undefined : parseClaim(storedClaim);
     if (claim?.backup === backup) return { backup, joined: false };
     if (claim !== undefined) {
-      const alive = (await isAlive(claim.backup)) ?? Date.now() - claim.since < GRACE_MS;
-      if (alive) return { backup: claim.backup, joined: true };
+      const isHolderAlive = (await isAlive(claim.backup)) ?? Date.now() - claim.since < GRACE_MS;
+      if (isHolderAlive) return { backup: claim.backup, joined: true };
     }
     const ownClaim = `${backup} ${Date.now()}`;
     if ((await runScript(redis.client, REPLACE, key, [storedClaim ?? '', ownClaim, KEEP_MS])) === 1) {
@@ -57,8 +57,8 @@ export async function releaseRunning(
 }
 
 function parseClaim(value: string): { backup: string; since: number } {
-  const [backup = '', since = '0'] = value.split(' ');
-  return { backup, since: Number(since) };
+  const [backup = '', sinceText = '0'] = value.split(' ');
+  return { backup, since: Number(sinceText) };
 }
 
 const REPLACE = redisScript(`

@@ -52,9 +52,9 @@ export const cloudEventSchema = envelopeSchema.transform((envelope, context): Cl
  * not their values.
  */
 export function parseEvent(value: unknown): CloudEvent {
-  const parsed = cloudEventSchema.safeParse(value);
-  if (!parsed.success) throw invalidEventError(parsed.error);
-  return parsed.data;
+  const parseResult = cloudEventSchema.safeParse(value);
+  if (!parseResult.success) throw invalidEventError(parseResult.error);
+  return parseResult.data;
 }
 
 export interface EventOptions {
@@ -122,7 +122,7 @@ type IdBuilders = { readonly [Type in EventType]: ((data: EventData<Type>) => st
 const ids: IdBuilders = {
   'backup.requested': ({ request }) => `${request}/requested`,
   'backup.started': ({ backup, attempt }) => `${backup}/started/${attempt}`,
-  'backup.progress': ({ backup, progress }) => `${backup}/progress/${shortJsonHash(progress)}`,
+  'backup.progress': ({ backup, progress }) => `${backup}/progress/${computeShortJsonHash(progress)}`,
   'backup.committed': ({ backup }) => `${backup}/committed`,
   'backup.failed': ({ backup }) => `${backup}/failed`,
   'backup.unproven': ({ backup }) => `${backup}/unproven`,
@@ -174,7 +174,7 @@ const ids: IdBuilders = {
 };
 
 /** The ids of all events that report that a backup's snapshot was committed. */
-export function committedEventIds(backup: string): string[] {
+export function listCommittedEventIds(backup: string): string[] {
   return ['committed', 'unproven', 'mismatch'].map((outcome) => `${backup}/${outcome}`);
 }
 
@@ -191,6 +191,6 @@ export function deriveEventId<Type extends EventType>(type: Type, data: EventDat
   return ids[type]?.(data);
 }
 
-function shortJsonHash(value: unknown): string {
+function computeShortJsonHash(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 }

@@ -78,16 +78,16 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   const connections = { client: redis.duplicateForBlocking(), blocking: redis.duplicateForBlocking() };
   const stream = keys.events(redis.prefix);
   const group = new ConsumerGroup(stream, options.group, options.consumer, connections, signal);
-  const handle = (delivered: Delivered): Promise<void> =>
+  const handleEntry = (delivered: Delivered): Promise<void> =>
     processAndAcknowledgeEntry(group, delivered, { ...options, claimIdleMs, maxDeliveries });
   try {
-    await consume();
+    await consumeEntries();
   } finally {
     await endConnection(connections.blocking);
     await endConnection(connections.client);
   }
 
-  async function consume(): Promise<void> {
+  async function consumeEntries(): Promise<void> {
     await retryUntilAborted(signal, () => group.create(options.from ?? '$'));
     // Entries come from three sources: this consumer's pending entries from an earlier run, entries that
     // other consumers abandoned, and new entries.
@@ -104,7 +104,7 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
             nextClaimAt = Date.now() + claimIdleMs / 2;
           }
           const newEntry = await group.readNew(Math.min(BLOCK_MS, claimIdleMs / 2));
-          if (newEntry !== undefined) await handle(newEntry);
+          if (newEntry !== undefined) await handleEntry(newEntry);
         } catch (error) {
           await recreateIfLost(error);
         }
@@ -113,21 +113,21 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   }
 
   async function handleOwnPending(from: string): Promise<void> {
-    let after: string | undefined = from;
-    while (after !== undefined && !signal.aborted) {
-      const pendingEntry = await group.readOwnPending(after);
-      if (pendingEntry !== undefined) await handle(pendingEntry);
-      after = pendingEntry?.id;
+    let afterId: string | undefined = from;
+    while (afterId !== undefined && !signal.aborted) {
+      const pendingEntry = await group.readOwnPending(afterId);
+      if (pendingEntry !== undefined) await handleEntry(pendingEntry);
+      afterId = pendingEntry?.id;
     }
   }
 
   async function claimAbandoned(): Promise<void> {
-    let from = STREAM_START;
+    let startId = STREAM_START;
     do {
-      const { taken, next } = await group.claimIdleEntry(claimIdleMs, from);
-      for (const pendingEntry of taken) await handle(pendingEntry);
-      from = next;
-    } while (from !== STREAM_START && !signal.aborted);
+      const { taken: claimedEntry, next: nextCursor } = await group.claimIdleEntry(claimIdleMs, startId);
+      for (const pendingEntry of claimedEntry) await handleEntry(pendingEntry);
+      startId = nextCursor;
+    } while (startId !== STREAM_START && !signal.aborted);
   }
 
   /** If Redis has lost its data, the group is gone too. Everything now in the stream is then unread. */

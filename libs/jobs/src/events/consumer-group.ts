@@ -105,12 +105,12 @@ export class ConsumerGroup {
     const reply = await this.#run(
       this.#client.xautoclaim(this.#stream, this.#group, this.#consumer, idleMs, from, 'COUNT', 1),
     );
-    const [next, entries, trimmed = []] = reply as [string, (RawEntry | null)[], string[]?];
-    const trimmedEntries = trimmed.map((id) => ({ id, fields: undefined, deliveries: 0 }));
+    const [nextCursor, entries, trimmedIds = []] = reply as [string, (RawEntry | null)[], string[]?];
+    const trimmedEntries = trimmedIds.map((id) => ({ id, fields: undefined, deliveries: 0 }));
     const presentEntries = entries
       .filter((entry) => entry !== null)
       .map((entry) => this.#withDeliveryCount(entry));
-    return { taken: [...trimmedEntries, ...(await Promise.all(presentEntries))], next };
+    return { taken: [...trimmedEntries, ...(await Promise.all(presentEntries))], next: nextCursor };
   }
 
   /** Sends a heartbeat for an entry that is being handled, so that other consumers do not claim it. */
@@ -123,9 +123,10 @@ export class ConsumerGroup {
    * again.
    */
   async acknowledge(id: string): Promise<void> {
-    const acknowledged = orRedisError(this.#client.xack(this.#stream, this.#group, id));
-    if (!this.#signal.aborted) await undefinedOnAbort(this.#signal, acknowledged);
-    if (this.#signal.aborted) await undefinedOnAbort(AbortSignal.timeout(FINAL_ACK_TIMEOUT_MS), acknowledged);
+    const acknowledgement = orRedisError(this.#client.xack(this.#stream, this.#group, id));
+    if (!this.#signal.aborted) await undefinedOnAbort(this.#signal, acknowledgement);
+    if (this.#signal.aborted)
+      await undefinedOnAbort(AbortSignal.timeout(FINAL_ACK_TIMEOUT_MS), acknowledgement);
   }
 
   #run<Result>(command: Promise<Result>): Promise<Result> {
@@ -139,8 +140,8 @@ export class ConsumerGroup {
   }
 
   async #withDeliveryCount([id, fields]: RawEntry): Promise<Delivered> {
-    const pending = await this.#run(this.#client.xpending(this.#stream, this.#group, id, id, 1));
-    const [first] = pending as (readonly [string, string, number, number])[];
-    return { id, fields: fields ?? undefined, deliveries: first?.[3] ?? 1 };
+    const pendingEntries = await this.#run(this.#client.xpending(this.#stream, this.#group, id, id, 1));
+    const [firstEntry] = pendingEntries as (readonly [string, string, number, number])[];
+    return { id, fields: fields ?? undefined, deliveries: firstEntry?.[3] ?? 1 };
   }
 }

@@ -8,7 +8,7 @@ import {
   IDENTIFIED_TYPES,
   makeEvent,
   MAX_EVENT_BYTES,
-  committedEventIds,
+  listCommittedEventIds,
 } from './cloud-event.ts';
 import { type CloudEvent, type EventData, type EventType } from './event-types.ts';
 
@@ -100,8 +100,8 @@ export async function emitOnce<Type extends EventType>(
     );
   }
   const event = makeEvent(type, data, { source: redis.source, ...options });
-  const [added] = await emitEventsOnce(redis, [event], options);
-  return added as StreamedEvent<Type> | undefined;
+  const [wasAdded] = await emitEventsOnce(redis, [event], options);
+  return wasAdded as StreamedEvent<Type> | undefined;
 }
 
 /**
@@ -114,7 +114,7 @@ export async function emitEventsOnce(
   options: Pick<EmitOptions, 'keep'> = {},
 ): Promise<StreamedEvent[]> {
   const names = events.map((event) => keys.emitted(redis.prefix, event.id));
-  const added = (await orRedisError(
+  const addResults = (await orRedisError(
     redis.client.eval(
       EMIT_ONCE,
       names.length + 1,
@@ -125,7 +125,7 @@ export async function emitEventsOnce(
       ...events.flatMap(toStreamFields),
     ),
   )) as string[];
-  return events.flatMap((event, at) => (added[at] === '' ? [] : [{ id: added[at]!, event }]));
+  return events.flatMap((event, at) => (addResults[at] === '' ? [] : [{ id: addResults[at]!, event }]));
 }
 
 /** Type and subject are separate fields of the entry, so that readers can filter without parsing the JSON. */
@@ -156,15 +156,15 @@ export function outcomeEvents(
   const { cluster, store, snapshot, proof } = result;
   const warnings = result.warnings.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_WARNING_LENGTH));
   const reportedResult = { ...result, warnings };
-  const committed = makeEvent(
+  const committedEvent = makeEvent(
     'backup.committed',
     { backup, cluster, store, result: reportedResult },
     options,
   );
-  if (proof === 'proven') return [committed];
+  if (proof === 'proven') return [committedEvent];
   const reason = result.proofReason ?? 'No reason was given.';
   const data = { backup, cluster, store, snapshot, reason };
-  return [committed, makeEvent(`backup.${proof}`, data, options)];
+  return [committedEvent, makeEvent(`backup.${proof}`, data, options)];
 }
 
 /**
@@ -182,6 +182,6 @@ export function emitOutcome(
 
 /** Whether an event has already reported the backup as committed. Its job may not have completed yet. */
 export async function wasCommitEmitted({ client, prefix }: RedisHandle, backup: string): Promise<boolean> {
-  const emittedKeys = committedEventIds(backup).map((id) => keys.emitted(prefix, id));
+  const emittedKeys = listCommittedEventIds(backup).map((id) => keys.emitted(prefix, id));
   return (await orRedisError(client.exists(...emittedKeys))) > 0;
 }

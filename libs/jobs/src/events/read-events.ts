@@ -93,22 +93,22 @@ export async function* readBatches(
   if (signal.aborted) return;
   const client = redis.duplicateForBlocking();
   // Disconnect immediately on abort, even if the caller never requests another batch.
-  const stop = (): void => client.disconnect();
-  signal.addEventListener('abort', stop, { once: true });
+  const disconnectClient = (): void => client.disconnect();
+  signal.addEventListener('abort', disconnectClient, { once: true });
   const stream = keys.events(redis.prefix);
-  let after: string | undefined = from === '$' ? undefined : from;
+  let afterId: string | undefined = from === '$' ? undefined : from;
   try {
     for (;;) {
       const step = await retryUntilAborted(signal, () =>
-        unlessAborted(readNextBatch(client, stream, after, blockMs), signal),
+        unlessAborted(readNextBatch(client, stream, afterId, blockMs), signal),
       );
       if (step === undefined) return;
       if (step.gap !== undefined) onGap?.(step.gap);
-      after = step.after;
+      afterId = step.after;
       yield step.entries;
     }
   } finally {
-    signal.removeEventListener('abort', stop);
+    signal.removeEventListener('abort', disconnectClient);
     client.disconnect();
   }
 }
@@ -143,10 +143,10 @@ async function readNextBatch(
   // Report the gap first. The next call reads from the corrected position.
   if (gap !== undefined && position !== after) return { entries: [], after: position, gap };
 
-  const available = parseEntries(readReply![1]);
+  const availableEntries = parseEntries(readReply![1]);
   const entries =
-    available.length > 0
-      ? available
+    availableEntries.length > 0
+      ? availableEntries
       : parseEntries(await client.xread('COUNT', BATCH_SIZE, 'BLOCK', blockMs, 'STREAMS', stream, position));
   return { entries, after: entries.at(-1)?.id ?? position, gap };
 }
@@ -175,6 +175,8 @@ function parseEntries(reply: unknown): StreamEntry[] {
  * call.
  */
 export async function lastEventId(redis: RedisHandle): Promise<string> {
-  const newest = await orRedisError(redis.client.xrevrange(keys.events(redis.prefix), '+', '-', 'COUNT', 1));
-  return newest[0]?.[0] ?? STREAM_START;
+  const newestEntries = await orRedisError(
+    redis.client.xrevrange(keys.events(redis.prefix), '+', '-', 'COUNT', 1),
+  );
+  return newestEntries[0]?.[0] ?? STREAM_START;
 }

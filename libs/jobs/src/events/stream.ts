@@ -31,7 +31,7 @@ export interface UnreadableEntry {
 
 export function toStreamEntry(id: string, fields: readonly string[]): StreamEntry {
   const values = new Map<string, string>();
-  for (let at = 0; at + 1 < fields.length; at += 2) values.set(fields[at]!, fields[at + 1]!);
+  for (let index = 0; index + 1 < fields.length; index += 2) values.set(fields[index]!, fields[index + 1]!);
   return { id, type: values.get('type'), subject: values.get('subject'), json: values.get('event') };
 }
 
@@ -92,8 +92,8 @@ export function compareStreamIds(a: string, b: string): number {
 }
 
 function splitStreamId(id: string): [bigint, bigint] {
-  const [ms = '0', count = '0'] = id.split('-');
-  return [BigInt(ms), BigInt(count)];
+  const [milliseconds = '0', count = '0'] = id.split('-');
+  return [BigInt(milliseconds), BigInt(count)];
 }
 
 /** A range of events that a reader may have missed because the stream no longer contains them. */
@@ -113,8 +113,8 @@ export interface StreamInfo {
 /** Parses the `XINFO STREAM` reply, a flat list of names and values. */
 export function parseStreamInfo(reply: readonly unknown[]): StreamInfo {
   const readInfoField = (name: string): unknown => reply[reply.indexOf(name) + 1];
-  const first = readInfoField('first-entry') as readonly [string] | null;
-  return { first: first?.[0], lastGenerated: readInfoField('last-generated-id') as string };
+  const firstEntry = readInfoField('first-entry') as readonly [string] | null;
+  return { first: firstEntry?.[0], lastGenerated: readInfoField('last-generated-id') as string };
 }
 
 /**
@@ -123,10 +123,10 @@ export function parseStreamInfo(reply: readonly unknown[]): StreamInfo {
  */
 export function findGapAfter(after: string, info: StreamInfo | undefined): EventGap | undefined {
   if (compareStreamIds(after, STREAM_START) === 0) return undefined;
-  const since = info === undefined ? -1 : compareStreamIds(info.lastGenerated, after);
+  const idOrder = info === undefined ? -1 : compareStreamIds(info.lastGenerated, after);
   // No entry was added after the reader's position, so trimming cannot have lost any.
-  if (since === 0) return undefined;
-  const isRetained = since > 0 && info?.first !== undefined && compareStreamIds(info.first, after) <= 0;
+  if (idOrder === 0) return undefined;
+  const isRetained = idOrder > 0 && info?.first !== undefined && compareStreamIds(info.first, after) <= 0;
   return isRetained ? undefined : { after, next: info?.first };
 }
 

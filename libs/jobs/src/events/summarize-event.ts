@@ -15,9 +15,9 @@ function formatRoughDuration(ms: number): string {
 function formatIncident({ title, store, clusters }: EventData<'problem.opened'>): string {
   const [cluster] = clusters;
   if (clusters.length === 1) return `${title} (${formatCluster({ cluster: cluster! })})`;
-  const places = [store && formatStore({ store }), cluster && formatCount(clusters.length, 'cluster')];
-  const place = places.filter((each) => each !== undefined).join(', ');
-  return place === '' ? title : `${title} (${place})`;
+  const scopeParts = [store && formatStore({ store }), cluster && formatCount(clusters.length, 'cluster')];
+  const scopeText = scopeParts.filter((each) => each !== undefined).join(', ');
+  return scopeText === '' ? title : `${title} (${scopeText})`;
 }
 
 const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => string } = {

@@ -60,7 +60,7 @@ export function openWorker<Name extends QueueName, Result>(
   const policy = QUEUE_POLICIES[kind];
   let wasFull = false;
   // BullMQ passes the signal only to a function that declares three parameters.
-  const process = async (
+  const processJob = async (
     job: Job<JobData[KindOf<Name>], Result>,
     token: string | undefined,
     signal: AbortSignal | undefined,
@@ -89,7 +89,7 @@ export function openWorker<Name extends QueueName, Result>(
       runningJob.done();
     }
   };
-  const worker: Worker<JobData[KindOf<Name>], Result> = new Worker(name, process, {
+  const worker: Worker<JobData[KindOf<Name>], Result> = new Worker(name, processJob, {
     connection: redis.client,
     prefix: redis.prefix,
     concurrency: options.concurrency ?? policy.concurrency,
@@ -180,8 +180,8 @@ async function toBullError(error: unknown, worker: Worker, { throttling }: Queue
 /** Returns the `Retry-After` delay recorded in the error, or 0. */
 function getRetryAfterMs(error: Error | undefined): number {
   const cause: unknown = error?.cause;
-  const ms = isKlosetError(cause) ? cause.context['retryAfterMs'] : undefined;
-  return typeof ms === 'number' ? ms : 0;
+  const retryAfterMs = isKlosetError(cause) ? cause.context['retryAfterMs'] : undefined;
+  return typeof retryAfterMs === 'number' ? retryAfterMs : 0;
 }
 
 /** A job that a worker in this process is running. */
@@ -262,19 +262,22 @@ export async function drainWorker(worker: Worker, drainMs: number): Promise<void
   refuseNewJobs(worker);
   // `pause` cancels the blocking fetch and waits until the running jobs have finished and their results are
   // saved.
-  const paused = worker.pause();
+  const pausePromise = worker.pause();
   // With no running job, only an unavailable Redis can delay the pause, so do not wait for the whole timeout.
-  let idle = await settlesWithin(paused, hasRunningJobs(worker) ? drainMs : Math.min(drainMs, GRACE_MS));
-  if (!idle) {
+  let isIdle = await settlesWithin(
+    pausePromise,
+    hasRunningJobs(worker) ? drainMs : Math.min(drainMs, GRACE_MS),
+  );
+  if (!isIdle) {
     interruptJobs(worker);
-    idle = await settlesWithin(paused, GRACE_MS);
+    isIdle = await settlesWithin(pausePromise, GRACE_MS);
   }
-  await settlesWithin(worker.close(!idle), GRACE_MS);
-  if (idle) return;
+  await settlesWithin(worker.close(!isIdle), GRACE_MS);
+  if (isIdle) return;
   // If the last job finishes later, BullMQ reconnects. Close that connection too, or it would keep the
   // process alive.
   const disconnect = (): Promise<void> => worker.getBackend().disconnectBlocking(false);
-  void paused.then(disconnect, disconnect).catch(() => undefined);
+  void pausePromise.then(disconnect, disconnect).catch(() => undefined);
 }
 
 /**

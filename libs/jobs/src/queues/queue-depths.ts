@@ -24,13 +24,13 @@ export interface QueueDepth {
 export async function queueDepths(redis: RedisHandle, queues: readonly QueueName[]): Promise<QueueDepth[]> {
   const counts = redis.client.pipeline();
   for (const queue of queues) {
-    const queueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
+    const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
     counts
-      .llen(queueKey('wait'))
-      .llen(queueKey('active'))
-      .zcard(queueKey('delayed'))
-      .zcard(queueKey('waiting-children'));
-    counts.zcard(queueKey('failed')).zcard(queueKey('completed')).lindex(queueKey('wait'), -1);
+      .llen(buildQueueKey('wait'))
+      .llen(buildQueueKey('active'))
+      .zcard(buildQueueKey('delayed'))
+      .zcard(buildQueueKey('waiting-children'));
+    counts.zcard(buildQueueKey('failed')).zcard(buildQueueKey('completed')).lindex(buildQueueKey('wait'), -1);
   }
   const answers = await unwrapReplies(counts.exec());
   const rows = queues.map((_, at) => answers.slice(at * 7, at * 7 + 7));
@@ -38,18 +38,20 @@ export async function queueDepths(redis: RedisHandle, queues: readonly QueueName
   queues.forEach((queue, at) => {
     ages.hmget(`${redis.prefix}:${queue}:${(rows[at]![6] as string | null) ?? ''}`, 'timestamp', 'opts');
   });
-  const since = (await unwrapReplies(ages.exec())) as [string | null, string | null][];
+  const jobTimestamps = (await unwrapReplies(ages.exec())) as [string | null, string | null][];
   return queues.map((queue, at) => {
-    const [waitingCount, active, delayed, waitingChildren, failed, completed] = rows[at] as number[];
-    const dueAt = computeDueTime(...since[at]!);
+    const [waitingCount, activeCount, delayedCount, waitingChildren, failedCount, completedCount] = rows[
+      at
+    ] as number[];
+    const dueAt = computeDueTime(...jobTimestamps[at]!);
     return {
       queue,
       waiting: waitingCount!,
-      active: active!,
-      delayed: delayed!,
+      active: activeCount!,
+      delayed: delayedCount!,
       waitingChildren: waitingChildren!,
-      failed: failed!,
-      completed: completed!,
+      failed: failedCount!,
+      completed: completedCount!,
       oldestWaitMs: dueAt === undefined ? 0 : Math.max(0, Date.now() - dueAt),
     };
   });
@@ -67,8 +69,11 @@ export async function queuesWithWork<Name extends QueueName>(
   const now = (Date.now() + 1) * 4096;
   const batch = redis.client.pipeline();
   for (const queue of queues) {
-    const queueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    batch.llen(queueKey('wait')).llen(queueKey('active')).zcount(queueKey('delayed'), '-inf', now);
+    const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
+    batch
+      .llen(buildQueueKey('wait'))
+      .llen(buildQueueKey('active'))
+      .zcount(buildQueueKey('delayed'), '-inf', now);
   }
   const counts = (await unwrapReplies(batch.exec())) as number[];
   return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));
@@ -83,24 +88,24 @@ export async function findUnservedQueues(
   waitMs: number,
 ): Promise<QueueName[]> {
   const { client, prefix } = redis;
-  const unserved: QueueName[] = [];
+  const unservedQueues: QueueName[] = [];
   for (const { queue, oldestWaitMs, active, delayed } of await queueDepths(redis, queues)) {
-    const queueKey = (part: string): string => `${prefix}:${queue}:${part}`;
+    const buildQueueKey = (part: string): string => `${prefix}:${queue}:${part}`;
     // Only a worker moves a delayed job to the waiting ones, and notices that an active job has lost its worker.
-    const overdue =
+    const overdueCount =
       delayed === 0
         ? 0
-        : await orRedisError(client.zcount(queueKey('delayed'), '-inf', (Date.now() - waitMs) * 4096));
-    if (oldestWaitMs <= waitMs && overdue === 0 && active === 0) continue;
+        : await orRedisError(client.zcount(buildQueueKey('delayed'), '-inf', (Date.now() - waitMs) * 4096));
+    if (oldestWaitMs <= waitMs && overdueCount === 0 && active === 0) continue;
     const listActive = (): Promise<string[]> =>
-      orRedisError(client.lrange(queueKey('active'), 0, SAMPLED_JOBS - 1));
+      orRedisError(client.lrange(buildQueueKey('active'), 0, SAMPLED_JOBS - 1));
     const ids = await listActive();
-    const signsOfLife = [queueKey('limiter'), ...ids.map((id) => queueKey(`${id}:lock`))];
+    const signsOfLife = [buildQueueKey('limiter'), ...ids.map((id) => buildQueueKey(`${id}:lock`))];
     if ((await orRedisError(client.exists(signsOfLife))) > 0) continue;
     // A busy worker may have finished those jobs, and released their locks, since they were listed.
-    if ((await listActive()).join() === ids.join()) unserved.push(queue);
+    if ((await listActive()).join() === ids.join()) unservedQueues.push(queue);
   }
-  return unserved;
+  return unservedQueues;
 }
 
 /** Returns the last errors of some of the jobs that wait for a retry. */

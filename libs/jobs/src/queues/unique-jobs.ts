@@ -27,9 +27,9 @@ export async function addUniqueJob<Name extends QueueName>(
   data: JobData[KindOf<Name>],
   isSettled: IsSettled<JobData[KindOf<Name>]> = () => false,
 ): Promise<boolean> {
-  const before = await jobWithState(queue as Pick<JobQueue, 'getJobState' | 'getJob'>, jobId);
-  if (before !== undefined) {
-    const { job, state } = before;
+  const existingJob = await jobWithState(queue as Pick<JobQueue, 'getJobState' | 'getJob'>, jobId);
+  if (existingJob !== undefined) {
+    const { job, state } = existingJob;
     if (!isFinished(state) || isSettled(job as never, state as 'completed' | 'failed')) return false;
     // Another process may have just replaced the job. If a worker has locked the new one, the removal fails
     // and nothing is left to do.
@@ -64,9 +64,9 @@ export function addCopy(
  */
 export async function addThaw(queue: JobQueue<typeof THAWS_QUEUE>, thaw: ThawJob): Promise<boolean> {
   const jobId = thawJobId(thaw);
-  const before = await jobWithState(queue, jobId);
-  if (before === undefined || isFinished(before.state)) return addUniqueJob(queue, jobId, thaw);
-  const { job } = before;
+  const existingJob = await jobWithState(queue, jobId);
+  if (existingJob === undefined || isFinished(existingJob.state)) return addUniqueJob(queue, jobId, thaw);
+  const { job } = existingJob;
   if (!hasFasterTier(thaw, job.data)) return false;
   await orRedisError(job.updateData(thaw));
   // Run the delayed job now. This fails harmlessly if the job is already active.

@@ -68,10 +68,10 @@ const QUIT_TIMEOUT_MS = 1000;
 export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const { failFast = false } = options;
   const { tls, url } = options;
-  const { sentinel, description, ...parsed } = parseRedisUrl(url);
-  const isTls = parsed.isTls || tls !== undefined;
+  const { sentinel, description, ...parsedUrl } = parseRedisUrl(url);
+  const isTls = parsedUrl.isTls || tls !== undefined;
   const settings = {
-    credentials: createCredentialsReader(parsed.credentials, options.readUrl),
+    credentials: createCredentialsReader(parsedUrl.credentials, options.readUrl),
     tls: isTls ? () => withSystemCas(typeof tls === 'function' ? tls() : tls) : undefined,
   };
   const master = trackMaster(settings);

@@ -28,7 +28,7 @@ interface Master {
 export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
   /** The cluster node that owns the keys, if it is not the configured address. */
   let owner: Address | undefined;
-  let last: Address | undefined;
+  let lastAddress: Address | undefined;
   let isRefused = false;
   let refusals = 0;
   let refusedAt = -Infinity;
@@ -46,18 +46,22 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
 
     override connect(emitError: EmitError): Promise<Socket> {
       const { host = 'localhost', port = 6379, family } = this.#options;
-      const to = owner ?? { host, port };
-      last = to;
+      const targetAddress = owner ?? { host, port };
+      lastAddress = targetAddress;
       this.#emitError = emitError;
       this.connecting = true;
-      const stream = openSocket({ ...to, family }, host, tls && (() => ({ ...this.#options.tls, ...tls() })));
+      const stream = openSocket(
+        { ...targetAddress, family },
+        host,
+        tls && (() => ({ ...this.#options.tls, ...tls() })),
+      );
       this.stream = stream;
       if (stream.errored !== null) this.firstError = stream.errored;
       stream.once('error', (error) => (this.firstError = error));
       stream.once('close', () => {
         // The node may be gone permanently. Fall back to the configured address, which redirects to the new
         // owner.
-        if (owner === to) owner = undefined;
+        if (owner === targetAddress) owner = undefined;
       });
       return Promise.resolve(stream);
     }
@@ -84,7 +88,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
     // Errors from Lua scripts have READONLY in the middle of the message.
     if (port === undefined) return /^(CLUSTERDOWN|TRYAGAIN) |(^|[ -])READONLY /.test(message);
     // An empty host means another port on the same host.
-    owner = { host: host === '' ? last!.host : host!, port: Number(port) };
+    owner = { host: host === '' ? lastAddress!.host : host!, port: Number(port) };
     return true;
   }
 

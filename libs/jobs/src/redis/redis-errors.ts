@@ -17,8 +17,8 @@ export function toRedisError(error: unknown): JobsError | undefined {
   if (error instanceof JobsError) return error.code.startsWith('redis.') ? error : undefined;
   // Errors from etcd or a store can contain the same socket messages.
   if (isKlosetError(error) || !hasMessage(error)) return undefined;
-  const first = unwrapFirstError(error);
-  const { message } = hasMessage(first) ? first : error;
+  const firstError = unwrapFirstError(error);
+  const { message } = hasMessage(firstError) ? firstError : error;
   // That message of ioredis only names one of its options.
   const cause = new Error(
     message.startsWith('Reached the max retries') ? 'no connection can be made' : message,
@@ -44,7 +44,7 @@ export function toRedisError(error: unknown): JobsError | undefined {
       cause,
     });
   }
-  if (isTlsError(first)) {
+  if (isTlsError(firstError)) {
     return new JobsError('redis.tls', 'The TLS connection to Redis failed.', {
       advice:
         'Check the trusted CA, the client certificate if Redis requires one, and that the port uses TLS.',

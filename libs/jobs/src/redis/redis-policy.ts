@@ -23,13 +23,13 @@ const OLDEST = [6, 2] as const;
  */
 export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptions = {}): Promise<void> {
   const facts = await readServerSettings(client);
-  const unknown: string[] = [];
+  const unknownSettings: string[] = [];
   if (facts.isReadOnly) throw toRedisError(new Error('READONLY It is a replica.'))!;
-  if (facts.version === undefined) unknown.push('its version');
+  if (facts.version === undefined) unknownSettings.push('its version');
   else if (isVersionTooOld(facts.version)) throw tooOldError(facts.version);
-  if (facts.policy === undefined) unknown.push('maxmemory-policy');
+  if (facts.policy === undefined) unknownSettings.push('maxmemory-policy');
   else if (facts.policy !== 'noeviction') throw evictionError(facts.policy);
-  if (facts.appendOnly === undefined) unknown.push('appendonly');
+  if (facts.appendOnly === undefined) unknownSettings.push('appendonly');
   else if (!facts.appendOnly && options.allowNoPersistence !== true) {
     if (await isConfigAccessible(client, 'appendonly')) throw notPersistentError();
     options.onWarning?.(
@@ -44,9 +44,9 @@ export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptio
         'Raise its maxmemory, or lower limits.stagingBytes.',
     );
   }
-  if (unknown.length > 0) {
+  if (unknownSettings.length > 0) {
     onWarning?.(
-      `Redis does not report ${unknown.join(' and ')}. ` +
+      `Redis does not report ${unknownSettings.join(' and ')}. ` +
         'Make sure that it has "maxmemory-policy noeviction" and "appendonly yes", or it can lose jobs.',
     );
   }

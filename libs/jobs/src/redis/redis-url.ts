@@ -32,8 +32,8 @@ const SENTINEL_URL = /^(rediss?\+sentinel:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/is;
  * @throws JobsError `redis.bad-url`, which does not quote the URL, because it may contain a password
  */
 export function parseRedisUrl(text: string): RedisUrl {
-  const [, start, hosts, rest] = SENTINEL_URL.exec(text.trim()) ?? [];
-  const url = URL.parse(hosts === undefined ? text : `${start!}sentinel${rest!}`);
+  const [, start, hosts, remainingText] = SENTINEL_URL.exec(text.trim()) ?? [];
+  const url = URL.parse(hosts === undefined ? text : `${start!}sentinel${remainingText!}`);
   if (url === null) throw badUrlError('it is not a URL');
   if (!/^rediss?(\+sentinel)?:$/.test(url.protocol))
     throw badUrlError('it does not begin with redis:// or rediss://');
@@ -65,7 +65,7 @@ export function describeRedis(url: string): string {
 function readCredentials({ username, password, searchParams }: URL): RedisCredentials {
   // ioredis also takes its options from the query.
   const readCredential = (encoded: string, parameter: string): string | undefined =>
-    decode(encoded) || (searchParams.get(parameter) ?? undefined);
+    decodeUrlComponent(encoded) || (searchParams.get(parameter) ?? undefined);
   return {
     username: readCredential(username, 'username'),
     password: readCredential(password, 'password'),
@@ -74,7 +74,7 @@ function readCredentials({ username, password, searchParams }: URL): RedisCreden
   };
 }
 
-function decode(text: string): string {
+function decodeUrlComponent(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

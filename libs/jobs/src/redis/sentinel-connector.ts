@@ -19,9 +19,9 @@ export function toSentinelOptions(
       super(options);
       readOnEachConnection(options, settings);
       // ioredis prints the errors of its connections to Sentinels unless they have a listener.
-      const open = Reflect.get(this, 'connectToSentinel') as (...args: unknown[]) => Redis;
+      const originalConnect = Reflect.get(this, 'connectToSentinel') as (...args: unknown[]) => Redis;
       Reflect.set(this, 'connectToSentinel', (...args: unknown[]) =>
-        open.apply(this, args).on('error', () => undefined),
+        originalConnect.apply(this, args).on('error', () => undefined),
       );
     }
 

@@ -58,17 +58,17 @@ export async function* followBackup(
       signal,
       retryUntilAborted(signal, () => lookUpRequest(redis, request)),
     );
-  const first = await pollRequestState();
-  if (first === undefined) return;
-  if (first.is === 'unknown') throw unknownRequestError(request);
-  if (first.is === 'stuck') throw failureToError(first.failure);
+  const initialState = await pollRequestState();
+  if (initialState === undefined) return;
+  if (initialState.is === 'unknown') throw unknownRequestError(request);
+  if (initialState.is === 'stuck') throw failureToError(initialState.failure);
 
   const tracker = new RequestTracker(request);
   const types: readonly EventType[] = progress ? [...TYPES, 'backup.progress'] : TYPES;
-  const from = `${Math.max(0, first.at - MAX_CLOCK_SKEW_MS)}-0`;
+  const startId = `${Math.max(0, initialState.at - MAX_CLOCK_SKEW_MS)}-0`;
   let nextPollAt = 0;
-  let missing = 0;
-  for await (const entries of readBatches(redis, { from, signal, blockMs: POLL_INTERVAL_MS })) {
+  let missingCount = 0;
+  for await (const entries of readBatches(redis, { from: startId, signal, blockMs: POLL_INTERVAL_MS })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, { types })) continue;
       const parsedEntry = readEntry(entry);
@@ -108,8 +108,8 @@ export async function* followBackup(
     const work = retryUntilAborted(signal, () => lookUpBackup(redis, { backup, store, source }));
     const outcome = await undefinedOnAbort(signal, work);
     // The dispatcher may record a request as accepted just before it adds the job, so tolerate one miss.
-    missing = outcome === 'unknown' ? missing + 1 : 0;
-    if (missing > 1) throw unknownRequestError(request);
+    missingCount = outcome === 'unknown' ? missingCount + 1 : 0;
+    if (missingCount > 1) throw unknownRequestError(request);
     if (outcome === undefined || outcome === 'running' || outcome === 'unknown') return [];
     if (Date.now() - outcome.endedAt < LATE_MS) return [];
     return outcome.events.flatMap((event) => tracker.processEvent(event));

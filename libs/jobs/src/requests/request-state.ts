@@ -99,14 +99,14 @@ export async function lookUpRequest(redis: RedisHandle, request: string): Promis
 }
 
 function toRequestOutcome(state: RequestState): RequestOutcome {
-  const at = Date.parse(state.at);
+  const stateTimeMs = Date.parse(state.at);
   const { source } = state;
   if (state.state === 'accepted')
-    return { is: 'accepted', at, backup: state.backup, store: state.store, source };
+    return { is: 'accepted', at: stateTimeMs, backup: state.backup, store: state.store, source };
   const { request, cluster, error } = state;
   return {
     is: 'refused',
-    at,
+    at: stateTimeMs,
     events: [makeEvent('request.refused', { request, cluster, error }, { source })],
   };
 }
@@ -177,13 +177,13 @@ interface RawJob extends Pick<Job, 'id' | 'queueQualifiedName' | 'failedReason' 
  */
 async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise<RawJob | undefined> {
   const queueQualifiedName = qualifiedQueue(redis, name);
-  const queueKey = (part: string): string => `${queueQualifiedName}:${part}`;
+  const buildQueueKey = (part: string): string => `${queueQualifiedName}:${part}`;
   const transaction = redis.client
     .multi()
-    .zscore(queueKey('completed'), id)
-    .zscore(queueKey('failed'), id)
-    .hgetall(queueKey(id));
-  const [completed, failed, fields] = (await unwrapReplies(transaction.exec())) as [
+    .zscore(buildQueueKey('completed'), id)
+    .zscore(buildQueueKey('failed'), id)
+    .hgetall(buildQueueKey(id));
+  const [completedScore, failedScore, fields] = (await unwrapReplies(transaction.exec())) as [
     string | null,
     string | null,
     Readonly<Record<string, string>>,
@@ -193,7 +193,7 @@ async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise
   return {
     id,
     queueQualifiedName,
-    state: completed !== null ? 'completed' : failed === null ? 'open' : 'failed',
+    state: completedScore !== null ? 'completed' : failedScore === null ? 'open' : 'failed',
     data: JSON.parse(data),
     returnvalue: returnvalue === undefined ? undefined : JSON.parse(returnvalue),
     failedReason: failedReason ?? '',

@@ -94,7 +94,9 @@ export class Staging {
   }
 
   async isCurrent({ backup, attempt }: AttemptRef): Promise<boolean> {
-    return (await orRedisError(this.#redis.client.hget(this.#key('backup', backup), 'attempt'))) === attempt;
+    return (
+      (await orRedisError(this.#redis.client.hget(this.#buildKey('backup', backup), 'attempt'))) === attempt
+    );
   }
 
   /** Frees the chunks, the draft and the results of an attempt. */
@@ -122,7 +124,7 @@ export class Staging {
 
   /** Returns the chunk as it was staged, or `undefined` if it is missing. `stateOf` explains why. */
   async getPlain(ref: ChunkRef): Promise<Buffer | undefined> {
-    return await this.#readData(leaseName(ref, String(ref.sequence)));
+    return await this.#readData(buildLeaseName(ref, String(ref.sequence)));
   }
 
   /**
@@ -132,7 +134,7 @@ export class Staging {
    * @param mac authenticates the object to the worker that commits the backup
    */
   async replaceBySealed(ref: ChunkRef, bytes: Uint8Array, digest: string, mac: string): Promise<StoredChunk> {
-    const lease = leaseName(ref, String(ref.sequence));
+    const lease = buildLeaseName(ref, String(ref.sequence));
     await this.#writeData(`${lease}:${digest}`, bytes);
     const state = parseChunkState(
       await this.#runScript(
@@ -153,7 +155,7 @@ export class Staging {
 
   /** Returns the encrypted store object, or `undefined` if it is missing. `stateOf` explains why. */
   async getSealed(ref: ChunkRef, digest: string): Promise<Buffer | undefined> {
-    return await this.#readData(`${leaseName(ref, String(ref.sequence))}:${digest}`);
+    return await this.#readData(`${buildLeaseName(ref, String(ref.sequence))}:${digest}`);
   }
 
   /**
@@ -171,7 +173,7 @@ export class Staging {
   async results(backup: string, attempt: string): Promise<Map<number, ReportedChunk>> {
     const [results, macs] = await Promise.all(
       ['results', 'macs'].map((keyKind) =>
-        orRedisError(this.#redis.client.hgetall(this.#key(keyKind, backup, attempt))),
+        orRedisError(this.#redis.client.hgetall(this.#buildKey(keyKind, backup, attempt))),
       ),
     );
     return new Map(
@@ -191,7 +193,7 @@ export class Staging {
     attempt: string,
     signal: AbortSignal,
   ): AsyncGenerator<NumberedChunk, void, undefined> {
-    const [stream, macs] = ['stored', 'macs'].map((keyKind) => this.#key(keyKind, backup, attempt));
+    const [stream, macs] = ['stored', 'macs'].map((keyKind) => this.#buildKey(keyKind, backup, attempt));
     return watchStoredChunks(this.#redis, { stream: stream!, macs: macs! }, signal);
   }
 
@@ -214,22 +216,22 @@ export class Staging {
   }
 
   async getDraft(ref: AttemptRef): Promise<Buffer | undefined> {
-    return await this.#readData(leaseName(ref, DRAFT));
+    return await this.#readData(buildLeaseName(ref, DRAFT));
   }
 
   async usage(): Promise<StagingUsage> {
     const fields = (await this.#runScript(USAGE)) as string[];
-    const byStore: Record<string, number> = {};
-    const byBackup: Record<string, number> = {};
+    const bytesByStore: Record<string, number> = {};
+    const bytesByBackup: Record<string, number> = {};
     let total = 0;
-    for (let at = 0; at < fields.length; at += 2) {
-      const [scope = '', name = ''] = fields[at]!.split('/');
-      const bytes = Number(fields[at + 1]);
-      if (scope === 'store') byStore[name] = bytes;
-      else if (scope === 'backup') byBackup[name] = bytes;
+    for (let index = 0; index < fields.length; index += 2) {
+      const [scope = '', name = ''] = fields[index]!.split('/');
+      const bytes = Number(fields[index + 1]);
+      if (scope === 'store') bytesByStore[name] = bytes;
+      else if (scope === 'backup') bytesByBackup[name] = bytes;
       else total = bytes;
     }
-    return { total, byStore, byBackup };
+    return { total, byStore: bytesByStore, byBackup: bytesByBackup };
   }
 
   /** Releases expired leases and recomputes the usage counters. Call it about once a minute. */
@@ -251,8 +253,8 @@ export class Staging {
     signal: AbortSignal = new AbortController().signal,
   ): Promise<void> {
     const { perBackupBytes, perStoreBytes, totalBytes, expiryMs } = this.limits;
-    const lease = leaseName(ref, name);
-    const reserve = async (): Promise<boolean> => {
+    const lease = buildLeaseName(ref, name);
+    const tryReserveSpace = async (): Promise<boolean> => {
       const answer = await this.#runScript(
         RESERVE,
         ...[ref.backup, ref.attempt, name, store, bytes.length],
@@ -266,30 +268,30 @@ export class Staging {
       if (arrivalReply === 'superseded') throw supersededError(ref);
       return arrivalReply === 'ok';
     };
-    const leave = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
-    await waitForSpace(reserve, leave, signal, expiryMs);
+    const runLeaveScript = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
+    await waitForSpace(tryReserveSpace, runLeaveScript, signal, expiryMs);
   }
 
   /** Writes data with a short expiry. The script that records the data extends the expiry. */
   async #writeData(name: string, bytes: Uint8Array): Promise<void> {
     const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    await orRedisError(this.#bulkClient().set(this.#key('data', name), value, 'PX', RESERVED_MS));
+    await orRedisError(this.#getBulkClient().set(this.#buildKey('data', name), value, 'PX', RESERVED_MS));
   }
 
   async #readData(name: string): Promise<Buffer | undefined> {
-    return (await orRedisError(this.#bulkClient().getBuffer(this.#key('data', name)))) ?? undefined;
+    return (await orRedisError(this.#getBulkClient().getBuffer(this.#buildKey('data', name)))) ?? undefined;
   }
 
   /**
    * Chunk data uses a separate connection, so that large transfers do not delay lock renewals and job
    * fetches.
    */
-  #bulkClient(): Redis {
+  #getBulkClient(): Redis {
     this.#bulk ??= this.#redis.duplicateForBlocking();
     return this.#bulk;
   }
 
-  #key(...rest: readonly string[]): string {
+  #buildKey(...rest: readonly string[]): string {
     return `${this.#base}:${rest.join(':')}`;
   }
 
@@ -351,6 +353,6 @@ function parseStoredChunk(text: string): StoredChunk {
   return { digest, size: Number(size) };
 }
 
-function leaseName({ backup, attempt }: Omit<ChunkRef, 'sequence'>, name: string): string {
+function buildLeaseName({ backup, attempt }: Omit<ChunkRef, 'sequence'>, name: string): string {
   return `${backup}/${attempt}/${name}`;
 }

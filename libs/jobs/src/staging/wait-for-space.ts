@@ -17,29 +17,29 @@ export async function waitForSpace(
   fullRedisMs: number,
 ): Promise<void> {
   signal.throwIfAborted();
-  const { promise: aborted, reject } = Promise.withResolvers<never>();
-  const abort = (): void => reject(signal.reason as Error);
-  signal.addEventListener('abort', abort, { once: true });
+  const { promise: abortPromise, reject } = Promise.withResolvers<never>();
+  const onAbort = (): void => reject(signal.reason as Error);
+  signal.addEventListener('abort', onAbort, { once: true });
   // Prevent an unhandled rejection if the abort comes while nothing awaits this promise.
-  aborted.catch(() => undefined);
+  abortPromise.catch(() => undefined);
   let fullSince: number | undefined;
   try {
     for (let wait = SHORTEST_MS; ; wait = Math.min(LONGEST_MS, wait * 1.5)) {
       try {
-        if (await Promise.race([reserve(), aborted])) return;
+        if (await Promise.race([reserve(), abortPromise])) return;
         fullSince = undefined;
       } catch (error) {
         if (signal.aborted || !isJobsError(error) || error.code !== 'redis.full') throw error;
         fullSince ??= Date.now();
         if (Date.now() - fullSince > fullRedisMs) throw error;
       }
-      await Promise.race([sleep(wait * (0.5 + Math.random() / 2)), aborted]);
+      await Promise.race([sleep(wait * (0.5 + Math.random() / 2)), abortPromise]);
     }
   } catch (error) {
     // A failure is harmless, because the position expires after a few seconds anyway.
     if (signal.aborted) leave().catch(() => undefined);
     throw error;
   } finally {
-    signal.removeEventListener('abort', abort);
+    signal.removeEventListener('abort', onAbort);
   }
 }

@@ -27,22 +27,22 @@ export async function* watchStoredChunks(
   signal: AbortSignal,
 ): AsyncGenerator<NumberedChunk, void, undefined> {
   const client = redis.duplicateForBlocking();
-  const stop = (): void => disconnect(client);
-  signal.addEventListener('abort', stop);
-  const yielded = new Set<number>();
-  let since = '0';
-  client.on('close', () => (since = '0'));
+  const disconnectClient = (): void => disconnect(client);
+  signal.addEventListener('abort', disconnectClient);
+  const yieldedSequences = new Set<number>();
+  let cursor = '0';
+  client.on('close', () => (cursor = '0'));
   try {
     while (!signal.aborted) {
-      for (const [id, chunk] of await readNextStoredChunks(client, keys, since, signal)) {
-        since = id;
-        if (yielded.has(chunk.sequence)) continue;
-        yielded.add(chunk.sequence);
+      for (const [id, chunk] of await readNextStoredChunks(client, keys, cursor, signal)) {
+        cursor = id;
+        if (yieldedSequences.has(chunk.sequence)) continue;
+        yieldedSequences.add(chunk.sequence);
         yield chunk;
       }
     }
   } finally {
-    signal.removeEventListener('abort', stop);
+    signal.removeEventListener('abort', disconnectClient);
     disconnect(client);
   }
 }
@@ -69,6 +69,10 @@ async function readNextStoredChunks(
 }
 
 function parseStoredEntry(fields: readonly string[]): Omit<NumberedChunk, 'mac'> {
-  const field = (name: string): string => fields[fields.indexOf(name) + 1]!;
-  return { sequence: Number(field('sequence')), digest: field('digest'), size: Number(field('size')) };
+  const getField = (name: string): string => fields[fields.indexOf(name) + 1]!;
+  return {
+    sequence: Number(getField('sequence')),
+    digest: getField('digest'),
+    size: Number(getField('size')),
+  };
 }

@@ -28,8 +28,8 @@ export async function recordDailySizes(
 ): Promise<void> {
   const key = keys.sizes(prefix, store);
   await orRedisError(client.hset(key, day, JSON.stringify(sizes)));
-  const oldest = (await orRedisError(client.hkeys(key))).sort().slice(0, -MAX_DAYS);
-  if (oldest.length > 0) await orRedisError(client.hdel(key, ...oldest));
+  const expiredDays = (await orRedisError(client.hkeys(key))).sort().slice(0, -MAX_DAYS);
+  if (expiredDays.length > 0) await orRedisError(client.hdel(key, ...expiredDays));
 }
 
 /** Returns the size history, oldest day first. The history starts over if Redis loses its data. */

@@ -98,11 +98,11 @@ export async function lastRuns({ client, prefix }: RedisHandle, store: string): 
         return lastRun === undefined ? [] : [[lastRun.cluster, lastRun] as const];
       }),
     );
-  const failed = { prune: parseRun('failed', 'prune failed'), check: parseRun('failed', 'check failed') };
+  const failedRuns = { prune: parseRun('failed', 'prune failed'), check: parseRun('failed', 'check failed') };
   return {
     prune: parseRun('prune'),
     check: parseRun('check'),
-    failed,
+    failed: failedRuns,
     drills: new Map(drills),
     failedBackups: collectByCluster('backup'),
     followed: collectByCluster('followed'),

@@ -198,6 +198,6 @@ const MAX_RETRY_AFTER_MS = 60 * 60 * 1000;
 export function parseRetryAfter(header: string | undefined, now: number): number | undefined {
   if (header === undefined) return undefined;
   const text = header.trim();
-  const ms = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - now;
-  return Number.isNaN(ms) ? undefined : Math.min(Math.max(ms, 0), MAX_RETRY_AFTER_MS);
+  const retryAfterMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - now;
+  return Number.isNaN(retryAfterMs) ? undefined : Math.min(Math.max(retryAfterMs, 0), MAX_RETRY_AFTER_MS);
 }

@@ -88,17 +88,17 @@ export function verifyWebhook(options: VerifyWebhookOptions): boolean {
   assertSecret(secret);
   if (typeof header !== 'string' || header.length > 1000) return false;
   const fields = header.split(',').map((field) => field.trim());
-  const [timestamp, another] = readFieldValues(fields, 't');
-  if (timestamp === undefined || another !== undefined || !/^\d{1,12}$/.test(timestamp)) return false;
+  const [timestamp, extraTimestamp] = readFieldValues(fields, 't');
+  if (timestamp === undefined || extraTimestamp !== undefined || !/^\d{1,12}$/.test(timestamp)) return false;
   if (Math.abs(now / 1000 - Number(timestamp)) > toleranceSeconds) return false;
 
-  const expected = Buffer.from(signWebhook(secret, Number(timestamp), body), 'hex');
-  let good = false;
+  const expectedSignature = Buffer.from(signWebhook(secret, Number(timestamp), body), 'hex');
+  let isValid = false;
   for (const signature of readFieldValues(fields, 'v1')) {
     if (!/^[0-9a-f]{64}$/.test(signature)) continue;
-    if (timingSafeEqual(Buffer.from(signature, 'hex'), expected)) good = true;
+    if (timingSafeEqual(Buffer.from(signature, 'hex'), expectedSignature)) isValid = true;
   }
-  return good;
+  return isValid;
 }
 
 function readFieldValues(fields: readonly string[], name: string): string[] {

@@ -81,10 +81,10 @@ export function createDiskCache(
   let isBroken = false;
   /** The folder's size at the last scan, plus the bytes written since. Undefined before the first scan. */
   let total: number | undefined;
-  let evicting: Promise<void> | undefined;
-  const entryPath = (name: string): string => path.join(folder, store, name);
+  let evictionPromise: Promise<void> | undefined;
+  const getEntryPath = (name: string): string => path.join(folder, store, name);
 
-  function disable(error: unknown): void {
+  function disableCache(error: unknown): void {
     if (isBroken) return;
     isBroken = true;
     warn(
@@ -96,20 +96,20 @@ export function createDiskCache(
     total = total === undefined ? undefined : total + added;
     if (total !== undefined && total <= maxBytes) return;
     // Concurrent writes share one eviction pass.
-    evicting ??= evictOldest(folder, maxBytes).then((remainingBytes) => {
+    evictionPromise ??= evictOldest(folder, maxBytes).then((remainingBytes) => {
       total = remainingBytes;
-      evicting = undefined;
+      evictionPromise = undefined;
     });
-    await evicting;
+    await evictionPromise;
   }
 
   return {
     async get(name, mostBytes = maxBytes) {
       if (isBroken || !shouldCache(name)) return undefined;
       try {
-        return await readEntry(entryPath(name), Math.min(maxBytes, mostBytes));
+        return await readEntry(getEntryPath(name), Math.min(maxBytes, mostBytes));
       } catch (error) {
-        if (errorCode(error) !== 'ENOENT') disable(error);
+        if (getErrorCode(error) !== 'ENOENT') disableCache(error);
         return undefined;
       }
     },
@@ -120,16 +120,16 @@ export function createDiskCache(
       const size = list.reduce((sum, part) => sum + part.byteLength, 0);
       if (size > maxBytes * LARGEST_SHARE) return;
       try {
-        await writeEntry(entryPath(name), list);
+        await writeEntry(getEntryPath(name), list);
         await evictIfFull(size);
       } catch (error) {
-        disable(error);
+        disableCache(error);
       }
     },
 
     async forget(name) {
       if (isBroken || !shouldCache(name)) return;
-      await rm(entryPath(name), { force: true }).catch(disable);
+      await rm(getEntryPath(name), { force: true }).catch(disableCache);
     },
   };
 }
@@ -154,24 +154,24 @@ async function readEntry(file: string, maxBytes: number): Promise<Buffer | undef
 
 /** Writes atomically, but without fsync. An entry that a power cut corrupts simply fails verification. */
 async function writeEntry(file: string, parts: readonly Uint8Array[]): Promise<void> {
-  const temporary = `${file}.${randomBytes(6).toString('hex')}.tmp`;
+  const temporaryFile = `${file}.${randomBytes(6).toString('hex')}.tmp`;
   const owner = await makeFolderForOwner(path.dirname(file), 0o700);
   try {
-    const handle = await open(temporary, 'wx', 0o600);
+    const handle = await open(temporaryFile, 'wx', 0o600);
     try {
       await handle.writeFile(parts);
       if (owner !== undefined) await chownFile(handle, owner);
     } finally {
       await handle.close();
     }
-    await rename(temporary, file);
+    await rename(temporaryFile, file);
   } catch (error) {
-    await rm(temporary, { force: true }).catch(() => undefined);
+    await rm(temporaryFile, { force: true }).catch(() => undefined);
     throw error;
   }
 }
 
-function errorCode(error: unknown): unknown {
+function getErrorCode(error: unknown): unknown {
   return (error as { code?: unknown }).code;
 }
 
@@ -199,9 +199,9 @@ interface CacheEntry {
 async function evictOldest(folder: string, maxBytes: number): Promise<number> {
   const files: CacheEntry[] = [];
   let total = 0;
-  for await (const each of scanEntries(folder)) {
-    files.push(each);
-    total += each.size;
+  for await (const entry of scanEntries(folder)) {
+    files.push(entry);
+    total += entry.size;
   }
   if (total <= maxBytes) return total;
   files.sort((a, b) => a.usedMs - b.usedMs);

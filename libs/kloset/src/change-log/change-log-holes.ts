@@ -30,9 +30,9 @@ export type SnapshotExtent = Pick<SnapshotSummary, 'id' | 'revision' | 'compactR
   readonly etcd: Pick<SnapshotSummary['etcd'], 'clusterId' | 'timeline'>;
 };
 
-export function spanOfSnapshot({ revision, compactRevision, encoding }: SnapshotExtent): RevisionSpan {
-  const to = Math.max(1, revision);
-  return { after: (encoding === 'rows' ? Math.max(1, compactRevision) : to) - 1, to };
+export function getSnapshotSpan({ revision, compactRevision, encoding }: SnapshotExtent): RevisionSpan {
+  const endRevision = Math.max(1, revision);
+  return { after: (encoding === 'rows' ? Math.max(1, compactRevision) : endRevision) - 1, to: endRevision };
 }
 
 /**
@@ -50,29 +50,38 @@ export function findHoles<Segment extends LinkedSegment>(
   const latestRevision = snapshots.reduce((highest, { to }) => Math.max(highest, to), 0);
   const spans = [...observations, ...snapshots].sort((a, b) => a.after - b.after);
   const holes: ChangeLogHole<Segment>[] = [];
-  let reached: number | undefined;
+  let reachedRevision: number | undefined;
   let nextIndex = 0;
-  for (const { after: to, to: end } of spans) {
-    const after = reached ?? to;
-    reached = Math.max(after, end);
-    if (to <= after) continue;
-    while ((observations[nextIndex]?.after ?? Infinity) < to) nextIndex++;
-    const next = observations[nextIndex];
-    const mayHaveExpired = nextIndex === 0 && !(isNewestTimeline && after >= latestRevision);
-    const hasBase = snapshots.some((snapshot) => snapshot.to <= after);
-    if (next === undefined || !hasBase || mayHaveExpired || !continuesLostSegment(next, to, snapshots))
+  for (const { after: spanStart, to: end } of spans) {
+    const afterRevision = reachedRevision ?? spanStart;
+    reachedRevision = Math.max(afterRevision, end);
+    if (spanStart <= afterRevision) continue;
+    while ((observations[nextIndex]?.after ?? Infinity) < spanStart) nextIndex++;
+    const nextSegment = observations[nextIndex];
+    const mayHaveExpired = nextIndex === 0 && !(isNewestTimeline && afterRevision >= latestRevision);
+    const hasBase = snapshots.some((snapshot) => snapshot.to <= afterRevision);
+    if (
+      nextSegment === undefined ||
+      !hasBase ||
+      mayHaveExpired ||
+      !continuesLostSegment(nextSegment, spanStart, snapshots)
+    )
       continue;
     const isAcknowledged = segments.some(
-      ({ lost }) => lost !== undefined && lost[0] <= after && to <= lost[1],
+      ({ lost }) => lost !== undefined && lost[0] <= afterRevision && spanStart <= lost[1],
     );
-    if (!segments.some(({ missed }) => missed !== undefined && missed[0] <= after && after < missed[1]))
-      holes.push({ after, to, next, isAcknowledged });
+    if (
+      !segments.some(
+        ({ missed }) => missed !== undefined && missed[0] <= afterRevision && afterRevision < missed[1],
+      )
+    )
+      holes.push({ after: afterRevision, to: spanStart, next: nextSegment, isAcknowledged });
   }
   return holes;
 }
 
 /** Revisions are comparable only under the same key. Objects from version 0.1 count as timeline 1. */
-export function clusterTimelineKey(etcdCluster: string | undefined, timeline = 1): string {
+export function buildClusterTimelineKey(etcdCluster: string | undefined, timeline = 1): string {
   return `${etcdCluster ?? ''} ${timeline}`;
 }
 
@@ -80,16 +89,17 @@ export function clusterTimelineKey(etcdCluster: string | undefined, timeline = 1
 export function findClusterHoles<
   Segment extends LinkedSegment & Pick<SegmentHeader, 'etcdCluster' | 'timeline'>,
 >(segments: readonly Segment[], snapshots: readonly SnapshotExtent[]): ChangeLogHole<Segment>[] {
-  const keyOf = ({ etcd }: SnapshotExtent): string => clusterTimelineKey(etcd.clusterId, etcd.timeline);
-  const live = snapshots
+  const getTimelineKey = ({ etcd }: SnapshotExtent): string =>
+    buildClusterTimelineKey(etcd.clusterId, etcd.timeline);
+  const liveBackups = snapshots
     .filter(({ etcd }) => etcd.clusterId !== undefined)
     .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const byTimeline = Map.groupBy(segments, ({ etcdCluster, timeline }) =>
-    clusterTimelineKey(etcdCluster, timeline),
+  const segmentsByTimeline = Map.groupBy(segments, ({ etcdCluster, timeline }) =>
+    buildClusterTimelineKey(etcdCluster, timeline),
   );
-  return [...byTimeline].flatMap(([key, timelineSegments]) => {
-    const bases = live.filter((each) => keyOf(each) === key);
-    return findHoles(timelineSegments, bases.map(spanOfSnapshot), bases.at(-1) === live.at(-1));
+  return [...segmentsByTimeline].flatMap(([key, timelineSegments]) => {
+    const bases = liveBackups.filter((each) => getTimelineKey(each) === key);
+    return findHoles(timelineSegments, bases.map(getSnapshotSpan), bases.at(-1) === liveBackups.at(-1));
   });
 }
 

@@ -47,12 +47,15 @@ export function checkpointsMatch(a: Checkpoint | undefined, b: Checkpoint | unde
 
 /** A later checkpoint replaces an earlier one, unless it agrees with it and knows less. */
 export function mergeCheckpoints(sets: readonly Checkpoints[]): Checkpoints {
-  const merged = new Map<number, Checkpoint>();
+  const mergedCheckpoints = new Map<number, Checkpoint>();
   for (const checkpoints of sets)
     for (const [revision, checkpoint] of checkpoints)
-      if (checkpoint.laterRows !== undefined || !checkpointsMatch(merged.get(revision), checkpoint))
-        merged.set(revision, checkpoint);
-  return merged;
+      if (
+        checkpoint.laterRows !== undefined ||
+        !checkpointsMatch(mergedCheckpoints.get(revision), checkpoint)
+      )
+        mergedCheckpoints.set(revision, checkpoint);
+  return mergedCheckpoints;
 }
 
 /** How two sets of checkpoints relate. */
@@ -66,9 +69,9 @@ export interface Agreement {
 export function compareCheckpoints(leftCheckpoints: Checkpoints, rightCheckpoints: Checkpoints): Agreement {
   let [hasDiverged, sharedRevision] = [false, 0];
   for (const [revision, checkpoint] of leftCheckpoints) {
-    const other = rightCheckpoints.get(revision);
-    if (checkpointsDiffer(checkpoint, other)) hasDiverged = true;
-    else if (other !== undefined) sharedRevision = Math.max(sharedRevision, revision);
+    const otherCheckpoint = rightCheckpoints.get(revision);
+    if (checkpointsDiffer(checkpoint, otherCheckpoint)) hasDiverged = true;
+    else if (otherCheckpoint !== undefined) sharedRevision = Math.max(sharedRevision, revision);
   }
   return { hasDiverged, sharedRevision };
 }

@@ -73,32 +73,39 @@ export async function deriveTimelines(
       if (!(await rows.isUndone(run, snapshot))) clusterHistory.runs.push(run);
   }
   await assignRunsBefore(Infinity, []);
-  for (const each of histories.values()) endTimeline(each, Infinity);
+  for (const history of histories.values()) endTimeline(history, Infinity);
   return drafts;
 }
 
 /** Links segments into runs, ordered by the time of their first segment. A retraction is a run of its own. */
 function linkConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
   const runs: Run[] = [];
-  const byEnd = new Map<string, Run>();
+  const runsByEnd = new Map<string, Run>();
   for (const segment of segments) {
-    const { etcdCluster, after, to, missed } = segment;
-    const previous = missed === undefined ? byEnd.get(`${etcdCluster} ${after}`) : undefined;
-    const run = previous ?? [];
-    if (previous === undefined) runs.push(run);
-    else byEnd.delete(`${etcdCluster} ${after}`);
+    const { etcdCluster, after, to, missed: retraction } = segment;
+    const predecessor = retraction === undefined ? runsByEnd.get(`${etcdCluster} ${after}`) : undefined;
+    const run = predecessor ?? [];
+    if (predecessor === undefined) runs.push(run);
+    else runsByEnd.delete(`${etcdCluster} ${after}`);
     run.push(segment);
-    if (missed === undefined) byEnd.set(`${etcdCluster} ${to}`, run);
+    if (retraction === undefined) runsByEnd.set(`${etcdCluster} ${to}`, run);
   }
   // A clock that was ahead for a while sorts some segments after their successors. The order of arrival in the store shows that.
   for (const run of runs) {
-    const first = run[0];
-    const previous =
-      first && first.missed === undefined ? byEnd.get(`${first.etcdCluster} ${first.after}`) : undefined;
-    if (previous === undefined || previous === run || previous.at(-1)!.arrived > first!.arrived) continue;
-    byEnd.delete(`${first!.etcdCluster} ${first!.after}`);
-    byEnd.set(`${first!.etcdCluster} ${run.at(-1)!.to}`, previous);
-    for (const segment of run.splice(0)) previous.push(segment);
+    const firstSegment = run[0];
+    const predecessor =
+      firstSegment && firstSegment.missed === undefined
+        ? runsByEnd.get(`${firstSegment.etcdCluster} ${firstSegment.after}`)
+        : undefined;
+    if (
+      predecessor === undefined ||
+      predecessor === run ||
+      predecessor.at(-1)!.arrived > firstSegment!.arrived
+    )
+      continue;
+    runsByEnd.delete(`${firstSegment!.etcdCluster} ${firstSegment!.after}`);
+    runsByEnd.set(`${firstSegment!.etcdCluster} ${run.at(-1)!.to}`, predecessor);
+    for (const segment of run.splice(0)) predecessor.push(segment);
   }
   return runs.filter((run) => run.length > 0).sort((a, b) => a[0]!.receivedMs - b[0]!.receivedMs);
 }
@@ -113,22 +120,25 @@ async function assignRunToTimeline(
   upcoming: readonly SnapshotSummary[],
   rows: RowComparison,
 ): Promise<void> {
-  const [first] = run as [SegmentOutline];
+  const [firstSegment] = run as [SegmentOutline];
   const base = history.current?.snapshots.at(-1);
   if (base === undefined) return void history.waiting.push(run);
-  if (first.missed !== undefined) return void history.runs.push(run);
+  if (firstSegment.missed !== undefined) return void history.runs.push(run);
   const knownPieces = history.runs.flat();
   const hasFallen = knownPieces.some(
     ({ to, receivedMs }) =>
-      to > first.to && receivedMs < first.receivedMs - SKEW_MS && first.writeTimes !== '',
+      to > firstSegment.to &&
+      receivedMs < firstSegment.receivedMs - SKEW_MS &&
+      firstSegment.writeTimes !== '',
   );
-  if (hasFallen || (await rows.startsFromDifferentRow(first, base))) {
-    endTimeline(history, first.receivedMs);
+  if (hasFallen || (await rows.startsFromDifferentRow(firstSegment, base))) {
+    endTimeline(history, firstSegment.receivedMs);
     return void history.waiting.push(run);
   }
-  const isResumed = first.after <= base.revision || knownPieces.some(({ to }) => to === first.after);
+  const isResumed =
+    firstSegment.after <= base.revision || knownPieces.some(({ to }) => to === firstSegment.after);
   const hasOwnBase = upcoming.some(
-    ({ etcd, revision }) => etcd.clusterId === first.etcdCluster && revision >= first.after,
+    ({ etcd, revision }) => etcd.clusterId === firstSegment.etcdCluster && revision >= firstSegment.after,
   );
   (isResumed || !hasOwnBase ? history.runs : history.waiting).push(run);
 }
@@ -150,16 +160,17 @@ async function findTimeline(
   // An imported file does not say which cluster wrote it.
   if (clusterId === undefined) return undefined;
   if (timeline !== undefined) {
-    const recorded = drafts.findLast(
+    const recordedTimeline = drafts.findLast(
       ({ etcdCluster, number }) => etcdCluster === clusterId && number === timeline,
     );
-    if (recorded !== undefined || timeline > 1 || current?.number !== undefined) return recorded;
+    if (recordedTimeline !== undefined || timeline > 1 || current?.number !== undefined)
+      return recordedTimeline;
   }
-  const previous = current?.snapshots.at(-1);
-  if (previous === undefined || previous.insteadOf !== snapshot.insteadOf) return undefined;
-  if (await rows.isRolledBack(previous, snapshot)) return undefined;
+  const previousSnapshot = current?.snapshots.at(-1);
+  if (previousSnapshot === undefined || previousSnapshot.insteadOf !== snapshot.insteadOf) return undefined;
+  if (await rows.isRolledBack(previousSnapshot, snapshot)) return undefined;
   for (const run of runs)
-    if (run.at(-1)!.to > previous.revision && (await rows.isUndone(run, snapshot))) return undefined;
+    if (run.at(-1)!.to > previousSnapshot.revision && (await rows.isUndone(run, snapshot))) return undefined;
   return current;
 }
 
@@ -179,19 +190,24 @@ class RowComparison {
     const keptAllRows =
       later.parent === earlier.id && later.rows.total - later.rows.new === earlier.rows.total;
     const checksums = keptAllRows ? undefined : await this.#read(later, earlier.revision);
-    const expected = checksums && (earlier.lastRowCrc ?? (await this.#read(earlier, earlier.revision))?.crc);
-    return expected !== undefined && expected !== checksums?.crc;
+    const expectedCrc =
+      checksums && (earlier.lastRowCrc ?? (await this.#read(earlier, earlier.revision))?.crc);
+    return expectedCrc !== undefined && expectedCrc !== checksums?.crc;
   }
 
   /** Whether a run ended before a snapshot was taken, and the snapshot lacks the run's last write. */
   async isUndone(run: Run, snapshot: SnapshotSummary): Promise<boolean> {
-    const last = run.at(-1)!;
-    if (last.missed !== undefined || last.receivedMs > Date.parse(snapshot.time)) return false;
-    if (last.to > snapshot.revision) return true;
-    const checksums = await this.#read(snapshot, last.to);
+    const lastSegment = run.at(-1)!;
+    if (lastSegment.missed !== undefined || lastSegment.receivedMs > Date.parse(snapshot.time)) return false;
+    if (lastSegment.to > snapshot.revision) return true;
+    const checksums = await this.#read(snapshot, lastSegment.to);
     if (checksums === undefined) return false;
-    if (last.lastCrc !== undefined) return last.lastCrc !== checksums.crc;
-    return last.last !== undefined && last.epoch === checksums.epoch && last.last !== checksums.hash;
+    if (lastSegment.lastCrc !== undefined) return lastSegment.lastCrc !== checksums.crc;
+    return (
+      lastSegment.last !== undefined &&
+      lastSegment.epoch === checksums.epoch &&
+      lastSegment.last !== checksums.hash
+    );
   }
 
   /** Whether a segment starts from a different row than the snapshot has at that revision. */
@@ -209,11 +225,11 @@ class RowComparison {
   ): Promise<(RowChecksums & { readonly epoch: number }) | undefined> {
     if (summary.encoding !== 'rows' || revision < summary.compactRevision || revision > summary.revision)
       return undefined;
-    const read = async () => {
+    const readChecksums = async () => {
       const { map, record } = await readSnapshot(this.#cluster, summary.id);
       const checksums = await readRowChecksums(this.#cluster, map, revision);
       return checksums && { ...checksums, epoch: record.epoch };
     };
-    return ignoreObjectError(read(), this.#signal);
+    return ignoreObjectError(readChecksums(), this.#signal);
   }
 }

@@ -12,7 +12,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
-import { type IndexPeriod, newIndexId, periodOfIndex } from '../format/change-log-names.ts';
+import { type IndexPeriod, newIndexId, parseIndexPeriod } from '../format/change-log-names.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { hasTooManyElements, parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
@@ -110,7 +110,7 @@ export function toIndexEntry(
   return { id, size, epoch: objectEpoch, segments };
 }
 
-export function fromIndexEntry(
+export function decodeIndexEntry(
   { readActivity }: HeaderIndex,
   entry: IndexEntry,
   { modified }: ListedSegment,
@@ -202,10 +202,10 @@ function readHeaderIndex(
   signal: AbortSignal | undefined,
 ): Promise<HeaderIndex | undefined> {
   const name = changeLogObjectName(cluster.id, id);
-  const open = (bytes: Buffer): HeaderIndex => openHeaderIndex(cluster, id, bytes);
+  const openIndex = (bytes: Buffer): HeaderIndex => openHeaderIndex(cluster, id, bytes);
   return readOnce(cluster.store, name, async () => {
     const index = await ignoreObjectError(
-      readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, open, signal),
+      readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, openIndex, signal),
       signal,
     );
     return index && !arrivedAfterEpochEnd(cluster.ring, index.epoch, modified) ? index : undefined;
@@ -218,8 +218,8 @@ export function containsPeriod(outer: IndexPeriod, inner: IndexPeriod): boolean 
 
 /** Leaves out the indexes that one of a longer period, or a newer one of the same period, has superseded. It needs no key. */
 export function selectCurrentIndexes(listed: readonly ListedSegment[]): ListedSegment[] {
-  const byStart = listed
-    .map((index) => ({ index, ...periodOfIndex(index.id) }))
+  const sortedIndexes = listed
+    .map((index) => ({ index, ...parseIndexPeriod(index.id) }))
     .sort(
       (a, b) =>
         a.fromMs - b.fromMs ||
@@ -227,13 +227,13 @@ export function selectCurrentIndexes(listed: readonly ListedSegment[]): ListedSe
         +b.index.modified - +a.index.modified ||
         b.index.size - a.index.size,
     );
-  const current: ListedSegment[] = [];
+  const currentIndexes: ListedSegment[] = [];
   let reachedMs = -Infinity;
-  for (const { index, untilMs } of byStart) {
-    if (untilMs > reachedMs) current.push(index);
+  for (const { index, untilMs } of sortedIndexes) {
+    if (untilMs > reachedMs) currentIndexes.push(index);
     reachedMs = Math.max(reachedMs, untilMs);
   }
-  return current;
+  return currentIndexes;
 }
 
 /** Reads the current indexes among the listed ones. In place of an unusable one, it reads those that it superseded. */
@@ -244,12 +244,12 @@ export async function readCurrentIndexes(
 ): Promise<HeaderIndex[]> {
   const indexes = new Map<ListedSegment, HeaderIndex | undefined>();
   for (;;) {
-    const current = selectCurrentIndexes(
+    const currentIndexes = selectCurrentIndexes(
       listed.filter((each) => !indexes.has(each) || indexes.get(each) !== undefined),
     );
-    const unread = current.filter((each) => !indexes.has(each));
-    if (unread.length === 0) return current.map((each) => indexes.get(each)!);
-    await mapConcurrently(unread, READS_AT_ONCE, async (each) =>
+    const unreadIndexes = currentIndexes.filter((each) => !indexes.has(each));
+    if (unreadIndexes.length === 0) return currentIndexes.map((each) => indexes.get(each)!);
+    await mapConcurrently(unreadIndexes, READS_AT_ONCE, async (each) =>
       indexes.set(each, await readHeaderIndex(cluster, each, signal)),
     );
   }
@@ -268,13 +268,13 @@ export async function readIndexesSince(
   const { store, id } = cluster;
   const { memo } = store;
   if (memo?.usesIndexes !== true) return [];
-  const listed = await readOnce(store, `indexes ${id}`, async () => {
-    const all = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
-    return all.length === 0 || (await memo.hasKnownCorruption(cluster, signal)) ? [] : all;
+  const listedIndexes = await readOnce(store, `indexes ${id}`, async () => {
+    const allIndexes = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
+    return allIndexes.length === 0 || (await memo.hasKnownCorruption(cluster, signal)) ? [] : allIndexes;
   });
   return readCurrentIndexes(
     cluster,
-    listed.filter((each) => periodOfIndex(each.id).untilMs > sinceMs),
+    listedIndexes.filter((each) => parseIndexPeriod(each.id).untilMs > sinceMs),
     signal,
   );
 }

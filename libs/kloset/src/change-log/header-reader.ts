@@ -3,10 +3,10 @@ import { Semaphore } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { isRetractionId } from '../format/change-log-names.ts';
-import { changeLogObjectName, isJoinedId, timeOfId } from '../format/object-names.ts';
+import { changeLogObjectName, isJoinedId, parseIdTime } from '../format/object-names.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { readOnce } from '../store/read-memo.ts';
-import { digestIndexEntry, fromIndexEntry, type HeaderIndex, toIndexEntry } from './header-index.ts';
+import { digestIndexEntry, decodeIndexEntry, type HeaderIndex, toIndexEntry } from './header-index.ts';
 import { type ListedSegment } from './list-change-log.ts';
 import { type ObjectHeaders, readObjectHeaders } from './object-headers.ts';
 
@@ -41,19 +41,25 @@ export function createHeaderReader(
     if (entry === undefined || (isJoinedId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0)))
       return readDirectly();
     return readOnce(store, `indexed ${key}`, () => {
-      const claimed = { object, epoch: entry.epoch, headers: fromIndexEntry(index!, entry, object) };
+      const claimedHeaders = { object, epoch: entry.epoch, headers: decodeIndexEntry(index!, entry, object) };
       const isTrue = async (): Promise<boolean> => {
         const result = await ignoreObjectError(readDirectly(), signal);
-        return result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(claimed);
+        return (
+          result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(claimedHeaders)
+        );
       };
-      store.memo?.claims.set(name, { timeMs: +timeOfId(id), isTrue });
-      return Promise.resolve(claimed);
+      store.memo?.claims.set(name, { timeMs: +parseIdTime(id), isTrue });
+      return Promise.resolve(claimedHeaders);
     });
   };
 }
 
 /** No restore uses the activity counts, and parsing those of an index takes long. */
 function digestWithoutActivity({ object, epoch, headers }: ObjectHeaders): string {
-  const stripped = headers.map((header) => ({ ...header, activity: undefined, readActivity: undefined }));
-  return digestIndexEntry(toIndexEntry(object, epoch, stripped));
+  const strippedHeaders = headers.map((header) => ({
+    ...header,
+    activity: undefined,
+    readActivity: undefined,
+  }));
+  return digestIndexEntry(toIndexEntry(object, epoch, strippedHeaders));
 }

@@ -26,20 +26,20 @@ export async function findHighestRevision(
   cluster: Cluster,
   { exceptEtcdCluster, signal }: HighestRevisionOptions = {},
 ): Promise<number> {
-  let highest = 0;
-  const add = (revision: number, etcdCluster: string | undefined): void => {
+  let highestRevision = 0;
+  const recordRevision = (revision: number, etcdCluster: string | undefined): void => {
     const isIgnored = exceptEtcdCluster !== undefined && etcdCluster === exceptEtcdCluster;
-    if (!isIgnored && revision <= HIGHEST_PLAUSIBLE) highest = Math.max(highest, revision);
+    if (!isIgnored && revision <= HIGHEST_PLAUSIBLE) highestRevision = Math.max(highestRevision, revision);
   };
   const listing = await listClusterObjects(cluster, signal);
   await withSummaryCache(cluster, listing, (read) =>
     forEachConcurrently(listing.snapshots, { atOnce: READS_AT_ONCE }, async (id) => {
       signal?.throwIfAborted();
       const result = await ignoreObjectError(read(id), signal);
-      if (result !== undefined) add(result.summary.revision, result.summary.etcd.clusterId);
+      if (result !== undefined) recordRevision(result.summary.revision, result.summary.etcd.clusterId);
     }),
   );
   for await (const headers of readSegmentHeadersByHour(cluster, new Date(1), signal))
-    for (const { to, etcdCluster } of headers) add(to, etcdCluster);
-  return highest;
+    for (const { to, etcdCluster } of headers) recordRevision(to, etcdCluster);
+  return highestRevision;
 }

@@ -18,28 +18,31 @@ export function isObservation({ missed, lost }: Pick<SegmentOutline, 'missed' | 
   return missed === undefined && lost === undefined;
 }
 
-export function lastRevisionOf(piece: HistoryPiece): number {
+export function getLastRevision(piece: HistoryPiece): number {
   // An etcd without any write is at revision 1.
   return isSegment(piece) ? piece.to : Math.max(1, piece.revision);
 }
 
 /** When etcd last showed that a piece was part of its history, by the store's clock. This orders the pieces of different histories. */
-export function observedAtMs(piece: HistoryPiece): number {
+export function getObservationTimeMs(piece: HistoryPiece): number {
   if (!isSegment(piece)) return Date.parse(piece.time) + (piece.clockOffsetMs ?? 0);
-  return piece.seenAt ?? lastWriteTime(piece).getTime();
+  return piece.seenAt ?? getLastWriteTime(piece).getTime();
 }
 
 /** When etcd had certainly reached the last revision of a piece. A follower that was catching up saw that revision after its `seenAt`. */
 export function writtenByMs(piece: HistoryPiece): number {
-  return isSegment(piece) && piece.upToDateAt === undefined ? piece.receivedMs : observedAtMs(piece);
+  return isSegment(piece) && piece.upToDateAt === undefined ? piece.receivedMs : getObservationTimeMs(piece);
 }
 
 export function compareByObservation(a: HistoryPiece, b: HistoryPiece): number {
-  return observedAtMs(a) - observedAtMs(b) || lastRevisionOf(a) - lastRevisionOf(b);
+  return getObservationTimeMs(a) - getObservationTimeMs(b) || getLastRevision(a) - getLastRevision(b);
 }
 
 /** When the last revision of a segment was written. The store's clock limits a follower's clock that was ahead. */
-export function lastWriteTime({ receivedMs, arrived }: Pick<SegmentOutline, 'receivedMs' | 'arrived'>): Date {
+export function getLastWriteTime({
+  receivedMs,
+  arrived,
+}: Pick<SegmentOutline, 'receivedMs' | 'arrived'>): Date {
   // Some stores report whole seconds.
   return new Date(receivedMs > arrived.getTime() + 1000 ? arrived : receivedMs);
 }
@@ -76,6 +79,6 @@ export function listCheckpoints(piece: HistoryPiece): Checkpoints {
       });
     }
   }
-  if (end !== undefined) checkpoints.set(lastRevisionOf(piece), end);
+  if (end !== undefined) checkpoints.set(getLastRevision(piece), end);
   return checkpoints;
 }

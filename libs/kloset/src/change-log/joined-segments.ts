@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/byte-reader-writer.ts';
-import { changeLogObjectName, joinedId } from '../format/object-names.ts';
+import { changeLogObjectName, buildJoinedId } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { verifySignature, SIGNATURE_BYTES, signInContext } from '../crypto/signature.ts';
@@ -71,7 +71,10 @@ export function joinSegments(
   const ids = segments.map(({ id }) => id);
   // Concurrent prunes give the same segments the same name. The epoch is included, so that an object written
   // with a revoked key does not occupy the name.
-  const id = joinedId(ids.at(-1)!, hash('sha256', [insteadOf, ring.epoch, ...ids].join(), 'hex').slice(0, 8));
+  const id = buildJoinedId(
+    ids.at(-1)!,
+    hash('sha256', [insteadOf, ring.epoch, ...ids].join(), 'hex').slice(0, 8),
+  );
   const entries = segments.map(({ id, arrived, epoch, head, chunk }) => ({
     id,
     arrived: arrived.toISOString(),
@@ -84,13 +87,16 @@ export function joinSegments(
   const sizes = Buffer.alloc(8);
   sizes.writeUInt32LE(directory.length);
   sizes.writeUInt32LE(heads.length, 4);
-  const signed = Buffer.concat([encodeHeader('KLJ', ring.epoch), sizes, directory, heads]);
+  const signedBytes = Buffer.concat([encodeHeader('KLJ', ring.epoch), sizes, directory, heads]);
   const signature = signInContext(
     ring.keeperKey(ring.epoch),
-    signatureContext(ring, cluster, id, ring.epoch),
-    signed,
+    buildSignatureContext(ring, cluster, id, ring.epoch),
+    signedBytes,
   );
-  return { id, parts: appendChecksumTrailer([signed, signature, ...segments.map(({ chunk }) => chunk)]) };
+  return {
+    id,
+    parts: appendChecksumTrailer([signedBytes, signature, ...segments.map(({ chunk }) => chunk)]),
+  };
 }
 
 /**
@@ -133,7 +139,7 @@ export function verifyAndListJoinedSegments(
   const end = findHeadersEnd(beginning, name);
   verifySignature(
     ring.keeperPublicKey(epoch),
-    signatureContext(ring, cluster, id, epoch),
+    buildSignatureContext(ring, cluster, id, epoch),
     beginning.subarray(0, end - SIGNATURE_BYTES),
     beginning.subarray(end - SIGNATURE_BYTES, end),
   );
@@ -175,6 +181,11 @@ export function findHeadersEnd(beginning: Uint8Array, name: string): number {
   return HEADER_BYTES + 8 + reader.u32() + reader.u32() + SIGNATURE_BYTES;
 }
 
-function signatureContext({ store }: KeyRing, cluster: string, id: string, epoch: number): ObjectContext {
+function buildSignatureContext(
+  { store }: KeyRing,
+  cluster: string,
+  id: string,
+  epoch: number,
+): ObjectContext {
   return { format: FORMAT_VERSION, store, cluster, kind: 'joined', id, epoch };
 }

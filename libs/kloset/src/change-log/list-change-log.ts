@@ -16,11 +16,11 @@ import {
 } from '../format/change-log-names.ts';
 import {
   changeLogObjectName,
-  hourOfId,
+  getIdHour,
   newTimestampedId,
   parseObjectName,
-  segmentIdOf,
-  timeOfId,
+  getSegmentId,
+  parseIdTime,
   timestampPrefix,
 } from '../format/object-names.ts';
 
@@ -60,7 +60,7 @@ async function listFolder(
 }
 
 /** Returns a text that sorts directly before all ids of a time. */
-function idBoundary(timeMs: number): string {
+function buildIdBoundary(timeMs: number): string {
   return timeMs <= 0 ? BEFORE_ORDINARY_IDS : timestampPrefix(newTimestampedId(new Date(timeMs)));
 }
 
@@ -76,7 +76,7 @@ export function listHeaderIndexes(
   signal?: AbortSignal,
 ): Promise<ListedSegment[]> {
   return listFolder(cluster, INDEX_FOLDER, {
-    after: INDEX_FOLDER + idBoundary(Math.max(1, sinceMs + 1)),
+    after: INDEX_FOLDER + buildIdBoundary(Math.max(1, sinceMs + 1)),
     signal,
   });
 }
@@ -87,7 +87,7 @@ export function listObjectsOfHour(
   id: string,
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
-  return listFolder(cluster, '', { after: hourOfId(id), before: `${hourOfId(id)}~`, signal });
+  return listFolder(cluster, '', { after: getIdHour(id), before: `${getIdHour(id)}~`, signal });
 }
 
 /**
@@ -109,20 +109,24 @@ export async function listChangeLog(
 ): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
   // The recent segments are listed last. A roll-up that is written in between then hides nothing.
   const ordinaryObjects = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
-  const series = (await listSeries(cluster, signal)).filter((each) => +timeOfId(each) + SERIES_MS > sinceMs);
-  const recent =
+  const series = (await listSeries(cluster, signal)).filter(
+    (each) => +parseIdTime(each) + SERIES_MS > sinceMs,
+  );
+  const recentSegments =
     series.length === 0 ? [] : await listUncoveredSegments(cluster, series, ordinaryObjects, signal);
   const { memo } = cluster.store;
   if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
-  const boundary = idBoundary(sinceMs);
+  const boundary = buildIdBoundary(sinceMs);
   return {
-    objects: sortBySegmentId([...ordinaryObjects, ...recent].filter(({ id }) => segmentIdOf(id) > boundary)),
+    objects: sortBySegmentId(
+      [...ordinaryObjects, ...recentSegments].filter(({ id }) => getSegmentId(id) > boundary),
+    ),
     series,
   };
 }
 
 export function sortBySegmentId(objects: readonly ListedSegment[]): ListedSegment[] {
-  return objects.toSorted((a, b) => (segmentIdOf(a.id) < segmentIdOf(b.id) ? -1 : 1));
+  return objects.toSorted((a, b) => (getSegmentId(a.id) < getSegmentId(b.id) ? -1 : 1));
 }
 
 interface EarlierListing {
@@ -138,24 +142,36 @@ async function listOrdinaryObjects(
   signal: AbortSignal | undefined,
 ): Promise<readonly ListedSegment[]> {
   const memo = cluster.store.memo?.listings;
-  const [key, after, listedAtMs] = [cluster.id, idBoundary(sinceMs), Date.now()];
-  const earlier = memo?.get(key) as EarlierListing | undefined;
-  if (earlier === undefined) {
-    const objects = await listFolder(cluster, '', { after, signal });
-    memo?.set(key, { after, listedAtMs, objects } satisfies EarlierListing);
+  const [key, afterId, listedAtMs] = [cluster.id, buildIdBoundary(sinceMs), Date.now()];
+  const earlierListing = memo?.get(key) as EarlierListing | undefined;
+  if (earlierListing === undefined) {
+    const objects = await listFolder(cluster, '', { after: afterId, signal });
+    memo?.set(key, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
     return objects;
   }
   // This host's clock may be ahead of the follower's.
-  const newest = earlier.objects.at(-1);
+  const newestObject = earlierListing.objects.at(-1);
   const settledMs =
-    newest === undefined ? 0 : Math.min(earlier.listedAtMs, +timeOfId(newest.id)) - RELISTED_MS;
-  const relisted = [earlier.after, idBoundary(settledMs)].sort()[1]!;
-  const [older, newer] = await Promise.all([
-    after < earlier.after ? listFolder(cluster, '', { after, before: earlier.after, signal }) : [],
-    listFolder(cluster, '', { after: relisted, signal }),
+    newestObject === undefined
+      ? 0
+      : Math.min(earlierListing.listedAtMs, +parseIdTime(newestObject.id)) - RELISTED_MS;
+  const relistBoundary = [earlierListing.after, buildIdBoundary(settledMs)].sort()[1]!;
+  const [olderObjects, newerObjects] = await Promise.all([
+    afterId < earlierListing.after
+      ? listFolder(cluster, '', { after: afterId, before: earlierListing.after, signal })
+      : [],
+    listFolder(cluster, '', { after: relistBoundary, signal }),
   ]);
-  const objects = [...older, ...earlier.objects.filter(({ id }) => id < relisted), ...newer];
-  memo!.set(key, { after: [after, earlier.after].sort()[0]!, listedAtMs, objects } satisfies EarlierListing);
+  const objects = [
+    ...olderObjects,
+    ...earlierListing.objects.filter(({ id }) => id < relistBoundary),
+    ...newerObjects,
+  ];
+  memo!.set(key, {
+    after: [afterId, earlierListing.after].sort()[0]!,
+    listedAtMs,
+    objects,
+  } satisfies EarlierListing);
   return objects;
 }
 
@@ -181,11 +197,11 @@ async function listUncoveredSegments(
     let number = 0;
     while (number < MAX_BATCHES - 1 && findRollUp({ series, number })?.isLast === false) number++;
     if (findRollUp({ series, number })?.isLast === true) return [];
-    const listed = await listFolder(cluster, seriesPrefix(series), {
+    const listedObjects = await listFolder(cluster, seriesPrefix(series), {
       after: batchPrefix({ series, number }),
       signal,
     });
-    return listed.filter(({ id }) => findRollUp(batchOfId(id)) === undefined);
+    return listedObjects.filter(({ id }) => findRollUp(batchOfId(id)) === undefined);
   };
   return (await mapConcurrently(all, SERIES_AT_ONCE, listOneSeries)).flat();
 }
@@ -197,9 +213,9 @@ export async function findRecentSegment(
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment | undefined> {
   for (const series of await listSeries(cluster, signal)) {
-    if (!fitsSeries(series, timeOfId(id))) continue;
-    const listed = await listFolder(cluster, seriesPrefix(series), { signal });
-    const match = listed.find((each) => segmentIdOf(each.id) === id);
+    if (!fitsSeries(series, parseIdTime(id))) continue;
+    const listedObjects = await listFolder(cluster, seriesPrefix(series), { signal });
+    const match = listedObjects.find((each) => getSegmentId(each.id) === id);
     if (match !== undefined) return match;
   }
   return undefined;
@@ -219,9 +235,10 @@ export async function listSegmentsBehindRollUps(
   if (rollUps.length === 0) return [];
   const allSeries = listedSeries ?? (await listSeries(cluster, signal));
   const findRollUp = createRollUpLookup(rollUps);
-  const mayHaveOne = (series: string): boolean => rollUps.some(({ id }) => fitsSeries(series, timeOfId(id)));
-  const listed = await mapConcurrently(allSeries.filter(mayHaveOne), SERIES_AT_ONCE, (series) =>
+  const mayHaveOne = (series: string): boolean =>
+    rollUps.some(({ id }) => fitsSeries(series, parseIdTime(id)));
+  const listings = await mapConcurrently(allSeries.filter(mayHaveOne), SERIES_AT_ONCE, (series) =>
     listFolder(cluster, seriesPrefix(series), { signal }),
   );
-  return listed.flat().filter(({ id }) => findRollUp(batchOfId(id)) !== undefined);
+  return listings.flat().filter(({ id }) => findRollUp(batchOfId(id)) !== undefined);
 }

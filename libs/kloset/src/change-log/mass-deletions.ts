@@ -76,15 +76,15 @@ type Snapshot = Pick<SnapshotSummary, 'time' | 'rows'>;
 
 /** Returns the activity counts of segments. Two followers may store the same revisions, and those are counted once. */
 export function collectActivity(segments: readonly Segment[]): SegmentActivity[] {
-  const reached = new Map<string, number>();
+  const reachedRevisionByHistory = new Map<string, number>();
   return segments
     .toSorted((a, b) => a.after - b.after || b.to - a.to)
     .flatMap(({ etcdCluster, timeline, after, to, activity, readActivity }) => {
       const history = `${etcdCluster} ${timeline}`;
-      const covered = reached.get(history) ?? after;
+      const coveredRevision = reachedRevisionByHistory.get(history) ?? after;
       // A partial overlap is counted in full, because the counts cannot be split by revision.
-      if (to <= covered) return [];
-      reached.set(history, to);
+      if (to <= coveredRevision) return [];
+      reachedRevisionByHistory.set(history, to);
       return activity ?? readActivity?.() ?? [];
     });
 }
@@ -100,62 +100,67 @@ export function findMassDeletions(
   { minKeys, minPercent, ignoreNamespaces }: Omit<MassDeletionPolicy, 'hold'>,
 ): MassDeletion[] {
   const activity = collectActivity(segments).map((entry) => withoutNamespaces(entry, ignoreNamespaces));
-  const byMinute = Map.groupBy(activity, ({ minute }) => minute);
-  const namespaceDeletions = findNamespaceDeletions(byMinute);
+  const activityByMinute = Map.groupBy(activity, ({ minute }) => minute);
+  const namespaceDeletions = findNamespaceDeletions(activityByMinute);
   const listNamespaceDeletions = (from: number, to: number) =>
     namespaceDeletions.filter(({ first }) => first >= from && first <= to);
-  const minutes = [...byMinute.keys()].sort((a, b) => a - b);
-  const counts = new Map(minutes.map((minute) => [minute, countDeleted(byMinute.get(minute)!)]));
-  const deletionsInMinute = (minute: number): number => counts.get(minute) ?? 0;
+  const minutes = [...activityByMinute.keys()].sort((a, b) => a - b);
+  const counts = new Map(minutes.map((minute) => [minute, countDeleted(activityByMinute.get(minute)!)]));
+  const countDeletionsInMinute = (minute: number): number => counts.get(minute) ?? 0;
   /** The first and last minute of a deletion that reaches the thresholds in this minute. */
   const findSurge = (minute: number, earliest: number): [number, number] | undefined => {
-    if (deletionsInMinute(minute) === 0) return undefined;
+    if (countDeletionsInMinute(minute) === 0) return undefined;
     const start = Math.max(minute - WINDOW_MINUTES + 1, earliest);
-    const usualDeletions = median(
-      inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(deletionsInMinute),
+    const usualDeletions = computeMedian(
+      inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(countDeletionsInMinute),
     );
-    const excessDeletions = (each: number): number =>
-      Math.max(0, deletionsInMinute(each) - 2 * usualDeletions);
-    const total = inclusiveRange(start, minute).reduce((sum, each) => sum + excessDeletions(each), 0);
+    const countExcessDeletions = (each: number): number =>
+      Math.max(0, countDeletionsInMinute(each) - 2 * usualDeletions);
+    const total = inclusiveRange(start, minute).reduce((sum, each) => sum + countExcessDeletions(each), 0);
     if (total < minKeys) return undefined;
-    const before =
+    const snapshotBefore =
       snapshots.findLast(({ time }) => Date.parse(time) < (minute + 1) * MINUTE_MS) ?? snapshots[0];
-    if (100 * total < minPercent * (before?.rows.total ?? 0)) return undefined;
+    if (100 * total < minPercent * (snapshotBefore?.rows.total ?? 0)) return undefined;
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
-    const isSubstantial = (each: number): boolean => 10 * excessDeletions(each) >= total;
-    let first = inclusiveRange(start, minute).find(isSubstantial)!;
-    if (first > start && excessDeletions(first - 1) > 0) first--;
-    let last = minute;
-    while (isSubstantial(last + 1)) last++;
-    if (excessDeletions(last + 1) > 0) last++;
-    return [first, last];
+    const isSubstantial = (each: number): boolean => 10 * countExcessDeletions(each) >= total;
+    let firstMinute = inclusiveRange(start, minute).find(isSubstantial)!;
+    if (firstMinute > start && countExcessDeletions(firstMinute - 1) > 0) firstMinute--;
+    let lastMinute = minute;
+    while (isSubstantial(lastMinute + 1)) lastMinute++;
+    if (countExcessDeletions(lastMinute + 1) > 0) lastMinute++;
+    return [firstMinute, lastMinute];
   };
   const massDeletions: MassDeletion[] = [];
-  let earliest = -Infinity;
+  let earliestMinute = -Infinity;
   for (const minute of minutes) {
-    if (minute < earliest) continue;
+    if (minute < earliestMinute) continue;
     const period =
-      findSurge(minute, earliest) ??
+      findSurge(minute, earliestMinute) ??
       (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
     if (period === undefined) continue;
-    const [first] = period;
-    const last = Math.max(period[1], ...listNamespaceDeletions(...period).map((each) => each.last));
-    const deletedNamespaces = listNamespaceDeletions(first, last).map(({ name }) => name);
+    const [firstMinute] = period;
+    const lastMinute = Math.max(period[1], ...listNamespaceDeletions(...period).map((each) => each.last));
+    const deletedNamespaces = listNamespaceDeletions(firstMinute, lastMinute).map(({ name }) => name);
     massDeletions.push({
-      ...summarizeMassDeletion(byMinute, first, last, Math.max(first - 1, earliest)),
+      ...summarizeMassDeletion(
+        activityByMinute,
+        firstMinute,
+        lastMinute,
+        Math.max(firstMinute - 1, earliestMinute),
+      ),
       deletedNamespaces: deletedNamespaces.length === 0 ? undefined : [...new Set(deletedNamespaces)],
     });
-    earliest = last + 1;
+    earliestMinute = lastMinute + 1;
   }
   return massDeletions;
 }
 
 function withoutNamespaces(entry: SegmentActivity, patterns: readonly string[] | undefined): SegmentActivity {
   const isCounted = (name: string): boolean => !isIgnoredNamespace(name, patterns);
-  const ignored = entry.namespaces?.filter(([name]) => !isCounted(name)) ?? [];
+  const ignoredNamespaces = entry.namespaces?.filter(([name]) => !isCounted(name)) ?? [];
   return {
     ...entry,
-    deleted: ignored.reduce((rest, [, count]) => rest - count, entry.deleted),
+    deleted: ignoredNamespaces.reduce((rest, [, count]) => rest - count, entry.deleted),
     namespaces: entry.namespaces?.filter(([name]) => isCounted(name)),
     terminating: entry.terminating?.filter(isCounted),
   };
@@ -172,25 +177,27 @@ function summarizeMassDeletion(
   last: number,
   markedFrom: number,
 ): MassDeletion {
-  const entriesFrom = (from: number) =>
+  const listEntriesSince = (from: number) =>
     inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
-  const deletions = entriesFrom(first).filter(
+  const deletions = listEntriesSince(first).filter(
     ({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind),
   );
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
-    ...entriesFrom(markedFrom).map(({ firstUpdate }) => firstUpdate),
+    ...listEntriesSince(markedFrom).map(({ firstUpdate }) => firstUpdate),
   ].filter((revision) => revision !== undefined);
-  const byKind = Map.groupBy(deletions, ({ kind }) => kind || 'other keys');
-  const byNamespace = new Map<string, number>();
+  const deletionsByKind = Map.groupBy(deletions, ({ kind }) => kind || 'other keys');
+  const countsByNamespace = new Map<string, number>();
   for (const [name, count] of deletions.flatMap(({ namespaces = [] }) => namespaces))
-    byNamespace.set(name, (byNamespace.get(name) ?? 0) + count);
-  const namespaces = [...byNamespace].sort(([, a], [, b]) => b - a).map(([name]) => name);
+    countsByNamespace.set(name, (countsByNamespace.get(name) ?? 0) + count);
+  const namespaces = [...countsByNamespace].sort(([, a], [, b]) => b - a).map(([name]) => name);
   return {
     since: new Date(first * MINUTE_MS),
     until: new Date((last + 1) * MINUTE_MS),
     deleted: countDeleted(deletions),
-    kinds: Object.fromEntries(Array.from(byKind, ([kind, entries]) => [kind, countDeleted(entries)])),
+    kinds: Object.fromEntries(
+      Array.from(deletionsByKind, ([kind, entries]) => [kind, countDeleted(entries)]),
+    ),
     namespaces: namespaces.length === 0 ? undefined : namespaces.slice(0, MAX_NAMESPACES),
     revisionBefore: Math.max(
       1,
@@ -203,7 +210,7 @@ function inclusiveRange(from: number, to: number): number[] {
   return Array.from({ length: Math.max(0, to - from + 1) }, (_, offset) => from + offset);
 }
 
-function median(values: readonly number[]): number {
+function computeMedian(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)] ?? 0;
 }
 

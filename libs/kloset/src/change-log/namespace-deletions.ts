@@ -31,27 +31,31 @@ export function findNamespaceDeletions(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
 ): NamespaceDeletion[] {
   const namespaceDeletions: NamespaceDeletion[] = [];
-  const unfinished = new Map<string, NamespaceDeletion>();
+  const unfinishedDeletions = new Map<string, NamespaceDeletion>();
   const listNames = (entries: readonly SegmentActivity[] = []): string[] =>
     entries.flatMap(({ namespaces = [] }) => namespaces.map(([name]) => name));
-  const begin = (name: string, first: number): void => {
-    if (unfinished.has(name)) return;
+  const beginDeletion = (name: string, first: number): void => {
+    if (unfinishedDeletions.has(name)) return;
     namespaceDeletions.push({ name, first, last: first });
-    unfinished.set(name, namespaceDeletions.at(-1)!);
+    unfinishedDeletions.set(name, namespaceDeletions.at(-1)!);
   };
   for (const [minute, entries] of [...byMinute].sort(([a], [b]) => a - b)) {
-    for (const name of entries.flatMap(({ terminating = [] }) => terminating)) begin(name, minute);
-    const removed = listNames(entries.filter(({ kind }) => kind === 'namespaces'));
-    for (const name of removed) {
-      let first = minute;
-      while (minute - first < MAX_PAUSE_MINUTES && listNames(byMinute.get(first - 1)).includes(name)) first--;
-      begin(name, first);
+    for (const name of entries.flatMap(({ terminating = [] }) => terminating)) beginDeletion(name, minute);
+    const removedNames = listNames(entries.filter(({ kind }) => kind === 'namespaces'));
+    for (const name of removedNames) {
+      let firstMinute = minute;
+      while (
+        minute - firstMinute < MAX_PAUSE_MINUTES &&
+        listNames(byMinute.get(firstMinute - 1)).includes(name)
+      )
+        firstMinute--;
+      beginDeletion(name, firstMinute);
     }
     for (const name of listNames(entries)) {
-      const deletion = unfinished.get(name);
+      const deletion = unfinishedDeletions.get(name);
       if (deletion !== undefined && minute - deletion.last <= MAX_PAUSE_MINUTES) deletion.last = minute;
     }
-    for (const name of removed) unfinished.delete(name);
+    for (const name of removedNames) unfinishedDeletions.delete(name);
   }
   return namespaceDeletions.sort((a, b) => a.first - b.first);
 }

@@ -21,13 +21,17 @@ export async function readNewestSegments(
 ): Promise<readonly SegmentOutline[]> {
   const sinceMs = Math.min(since.getTime(), Date.now()) - SKEW_MS;
   // Credentials that were issued before continuous backup was set up may not list this prefix.
-  const listed = (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs, signal }), signal)) ?? [];
+  const listedObjects =
+    (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs, signal }), signal)) ?? [];
   // A wrong clock makes an id misleading, and a store outage or a copy makes the time of arrival misleading.
-  const byArrival = listed.toSorted((a, b) => +a.modified - +b.modified);
-  const newest = new Set([...listed.slice(-NEWEST_OBJECTS_READ), ...byArrival.slice(-NEWEST_OBJECTS_READ)]);
+  const objectsByArrival = listedObjects.toSorted((a, b) => +a.modified - +b.modified);
+  const newestObjects = new Set([
+    ...listedObjects.slice(-NEWEST_OBJECTS_READ),
+    ...objectsByArrival.slice(-NEWEST_OBJECTS_READ),
+  ]);
   const headers = await Promise.all(
     Array.from(
-      newest,
+      newestObjects,
       async (object) => (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [],
     ),
   );

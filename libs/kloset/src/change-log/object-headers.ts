@@ -8,7 +8,7 @@ import { decodeHeader } from '../objects/header.ts';
 import { readObject } from '../store/read-object.ts';
 import { findHeadersEnd, verifyAndListSegmentsUnlessRevoked } from './joined-segments.ts';
 import { type ListedSegment } from './list-change-log.ts';
-import { magicOfId, readHeaderBytes } from './segment-objects.ts';
+import { getObjectMagic, readHeaderBytes } from './segment-objects.ts';
 import { openSegmentHeader, SEGMENT_BYTES, splitSegmentObject, type StoredSegment } from './segment.ts';
 
 export interface ObjectHeaders {
@@ -70,7 +70,7 @@ export async function readObjectHeaders(
   const decodeHeaders = (bytes: Uint8Array): ObjectHeaders => ({
     object,
     headers: (isMany ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes),
-    epoch: decodeHeader(magicOfId(object.id), bytes, name),
+    epoch: decodeHeader(getObjectMagic(object.id), bytes, name),
   });
   // A single segment is not cached, because it will soon be merged.
   const cache = isMany ? cluster.store.cache : undefined;
@@ -85,9 +85,9 @@ export async function readObjectHeaders(
     }
   }
   try {
-    const beginning = await readHeaderBytes(cluster, object, signal);
-    const heads = decodeHeaders(beginning);
-    if (isMany) await cache?.put(keptAs, beginning.subarray(0, findHeadersEnd(beginning, name)));
+    const headerBytes = await readHeaderBytes(cluster, object, signal);
+    const heads = decodeHeaders(headerBytes);
+    if (isMany) await cache?.put(keptAs, headerBytes.subarray(0, findHeadersEnd(headerBytes, name)));
     return heads;
   } catch (error) {
     if (!isObjectError(error) || cluster.store.onRecovered === undefined) throw error;

@@ -57,32 +57,36 @@ function chainSegments(
   usableSegments: readonly SegmentOutline[],
   retractions: readonly SegmentOutline[],
 ): ReplayPlan {
-  let reached = Math.max(1, base.revision);
+  let reachedRevision = Math.max(1, base.revision);
   // An undecoded database has no rows to which changes could be added.
-  if (base.encoding !== 'rows') return { segments: [], reached, gapEnd: Infinity };
+  if (base.encoding !== 'rows') return { segments: [], reached: reachedRevision, gapEnd: Infinity };
   let crc = base.lastRowCrc;
-  const retraction = firstRetraction(retractions, reached);
+  const retraction = findFirstRetraction(retractions, reachedRevision);
   const limit = Math.min(target, retraction?.reached ?? Infinity);
-  const sorted = usableSegments.filter(({ to }) => to > reached);
+  const sortedSegments = usableSegments.filter(({ to }) => to > reachedRevision);
   const continuesChain = ({ after, before }: SegmentOutline): boolean =>
-    after < reached || before === undefined || crc === undefined || before === crc;
+    after < reachedRevision || before === undefined || crc === undefined || before === crc;
   const segments: SegmentOutline[] = [];
-  let overlapping: SegmentOutline[] = [];
+  let overlappingSegments: SegmentOutline[] = [];
   let index = 0;
-  while (reached < limit) {
-    while (index < sorted.length && sorted[index]!.after <= reached) overlapping.push(sorted[index++]!);
-    overlapping = overlapping.filter((each) => each.to > reached && continuesChain(each));
+  while (reachedRevision < limit) {
+    while (index < sortedSegments.length && sortedSegments[index]!.after <= reachedRevision)
+      overlappingSegments.push(sortedSegments[index++]!);
+    overlappingSegments = overlappingSegments.filter(
+      (each) => each.to > reachedRevision && continuesChain(each),
+    );
     // An exact link is checked by its checksum, so it is preferred to an overlap.
-    const next = overlapping.find(({ after }) => after === reached) ?? overlapping[0];
-    if (next === undefined) break;
-    segments.push(next);
-    [reached, crc] = [next.to, next.lastCrc];
+    const nextSegment =
+      overlappingSegments.find(({ after }) => after === reachedRevision) ?? overlappingSegments[0];
+    if (nextSegment === undefined) break;
+    segments.push(nextSegment);
+    [reachedRevision, crc] = [nextSegment.to, nextSegment.lastCrc];
   }
-  if (retraction !== undefined && reached >= retraction.reached) return { segments, ...retraction };
-  return { segments, reached, gapEnd: sorted[index]?.after ?? Infinity };
+  if (retraction !== undefined && reachedRevision >= retraction.reached) return { segments, ...retraction };
+  return { segments, reached: reachedRevision, gapEnd: sortedSegments[index]?.after ?? Infinity };
 }
 
-function firstRetraction(
+function findFirstRetraction(
   candidates: readonly SegmentOutline[],
   start: number,
 ): Omit<ReplayPlan, 'segments'> | undefined {

@@ -17,23 +17,24 @@ function isLate({ after, to, writeTimes }: SegmentDescription): boolean {
 
 /** Whether one header can say everything that these headers and the next one say. */
 export function canRollUp(members: readonly SegmentDescription[], next: SegmentDescription): boolean {
-  const last = members.at(-1)!;
-  const written = members.findLast(({ after, to }) => to > after);
+  const lastSegment = members.at(-1)!;
+  const lastWriteSegment = members.findLast(({ after, to }) => to > after);
   const hasAscendingTimes = (): boolean =>
-    (decodeWriteTimes(written!.writeTimes ?? '').at(-1)?.[1] ?? 0) <=
+    (decodeWriteTimes(lastWriteSegment!.writeTimes ?? '').at(-1)?.[1] ?? 0) <=
     (decodeWriteTimes(next.writeTimes ?? '', 0)[0]?.[1] ?? 0);
   return (
-    next.etcdCluster === last.etcdCluster &&
-    next.timeline === last.timeline &&
-    next.after === last.to &&
+    next.etcdCluster === lastSegment.etcdCluster &&
+    next.timeline === lastSegment.timeline &&
+    next.after === lastSegment.to &&
     next.connectedAt !== undefined &&
-    next.connectedAt === last.connectedAt &&
-    !isLate(last) &&
+    next.connectedAt === lastSegment.connectedAt &&
+    !isLate(lastSegment) &&
     !isLate(next) &&
     (next.compacted === undefined || members.every(({ compacted }) => compacted === undefined)) &&
-    (written === undefined ||
+    (lastWriteSegment === undefined ||
       next.after === next.to ||
-      ((written.clockError === undefined) === (next.clockError === undefined) && hasAscendingTimes()))
+      ((lastWriteSegment.clockError === undefined) === (next.clockError === undefined) &&
+        hasAscendingTimes()))
   );
 }
 
@@ -41,7 +42,7 @@ export function canRollUp(members: readonly SegmentDescription[], next: SegmentD
 export function rollUp(members: readonly SegmentContent[]): SegmentContent {
   if (members.length === 1) return members[0]!;
   const headers = members.map(({ description }) => description);
-  const last = headers.at(-1)!;
+  const lastHeader = headers.at(-1)!;
   const writeTimes = headers.flatMap((each) => decodeWriteTimes(readWriteTimes(each)));
   const hashes = headers.flatMap(({ hashes = [] }) => hashes);
   const leases = headers.flatMap(({ leases = {} }) => Object.entries(leases));
@@ -49,17 +50,17 @@ export function rollUp(members: readonly SegmentContent[]): SegmentContent {
   return {
     description: {
       ...headers[0]!,
-      to: last.to,
+      to: lastHeader.to,
       times: keepLastPerInterval(writeTimes, 1000).map(([revision, atMs]) => [
         revision,
         Math.floor(atMs / 1000),
       ]),
       writeTimes: encodeWriteTimes(writeTimes, MAX_WRITE_TIMES),
       clockError: clockError === 0 ? undefined : clockError,
-      seenAt: last.seenAt,
-      upToDateAt: headers.findLast(({ to, upToDateAt }) => to === last.to && upToDateAt !== undefined)
+      seenAt: lastHeader.seenAt,
+      upToDateAt: headers.findLast(({ to, upToDateAt }) => to === lastHeader.to && upToDateAt !== undefined)
         ?.upToDateAt,
-      nextRecordBy: last.nextRecordBy,
+      nextRecordBy: lastHeader.nextRecordBy,
       compacted: headers.findLast(({ compacted }) => compacted !== undefined)?.compacted,
       hashes: hashes.length === 0 ? undefined : hashes,
       leases: leases.length === 0 ? undefined : Object.fromEntries(leases),
@@ -79,7 +80,7 @@ function sumActivity(entries: readonly SegmentActivity[]): SegmentActivity[] {
     const namespaces = new Map<string, number>();
     for (const [name, count] of group.flatMap((each) => each.namespaces ?? []))
       namespaces.set(name, (namespaces.get(name) ?? 0) + count);
-    const terminating = new Set(group.flatMap((each) => each.terminating ?? []));
+    const terminatingNamespaces = new Set(group.flatMap((each) => each.terminating ?? []));
     return {
       ...group[0]!,
       written: group.reduce((sum, { written }) => sum + written, 0),
@@ -87,7 +88,7 @@ function sumActivity(entries: readonly SegmentActivity[]): SegmentActivity[] {
       firstDeletion: group.find(({ firstDeletion }) => firstDeletion !== undefined)?.firstDeletion,
       firstUpdate: group.find(({ firstUpdate }) => firstUpdate !== undefined)?.firstUpdate,
       namespaces: namespaces.size === 0 ? undefined : [...namespaces],
-      terminating: terminating.size === 0 ? undefined : [...terminating],
+      terminating: terminatingNamespaces.size === 0 ? undefined : [...terminatingNamespaces],
     };
   });
 }

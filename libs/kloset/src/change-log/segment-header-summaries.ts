@@ -2,7 +2,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { checksumLaterRows } from './checkpoints.ts';
 import { readSegmentHeadersByHour, type SkippedObject } from './segment-headers.ts';
 import { type StoredSegment } from './segment.ts';
-import { lastReceivedMs, readWriteTimes } from './write-times.ts';
+import { getLastReceivedMs, readWriteTimes } from './write-times.ts';
 
 /** The largest tolerated difference between the clocks of two hosts. */
 export const SKEW_MS = 5 * 60_000;
@@ -62,7 +62,7 @@ export function outlineSegment(header: StoredSegment): SegmentOutline {
     rowBytes: header.rowBytes,
     readActivity: header.readActivity,
     writeTimes: readWriteTimes(header),
-    receivedMs: lastReceivedMs(header),
+    receivedMs: getLastReceivedMs(header),
     laterRowCrcs: header.several && createLaterRowCrcs(header.several),
   } satisfies Record<Exclude<keyof SegmentOutline, 'activity'>, unknown>;
   if (header.readActivity === undefined) Object.assign(outline, { activity: header.activity });
@@ -98,9 +98,9 @@ export async function readSegmentOutlines(
   onSkipped?: (object: SkippedObject) => void,
 ): Promise<readonly SegmentOutline[]> {
   // A time in the future came from a wrong clock, and says nothing about where the segments are.
-  const from = since.getTime() > Date.now() + SKEW_MS ? 1 : Math.max(1, since.getTime() - SKEW_MS);
+  const sinceMs = since.getTime() > Date.now() + SKEW_MS ? 1 : Math.max(1, since.getTime() - SKEW_MS);
   const outlines: SegmentOutline[] = [];
-  for await (const headers of readSegmentHeadersByHour(cluster, new Date(from), signal, onSkipped))
+  for await (const headers of readSegmentHeadersByHour(cluster, new Date(sinceMs), signal, onSkipped))
     for (const header of headers) outlines.push(outlineSegment(header));
   return outlines;
 }

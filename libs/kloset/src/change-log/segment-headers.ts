@@ -3,7 +3,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { ignoreObjectError, isObjectError } from '../errors.ts';
 import { isRecentId } from '../format/change-log-names.ts';
-import { hourOfId, isJoinedId, noteName, segmentIdOf, timeOfId } from '../format/object-names.ts';
+import { getIdHour, isJoinedId, noteName, getSegmentId, parseIdTime } from '../format/object-names.ts';
 import { listIds } from '../store/list-ids.ts';
 import { readOnce } from '../store/read-memo.ts';
 import { type HeaderIndex, readIndexesSince } from './header-index.ts';
@@ -53,31 +53,36 @@ export async function* readSegmentHeadersByHour(
 ): AsyncGenerator<readonly StoredSegment[]> {
   const sinceMs = since.getTime();
   // Credentials that were issued before continuous backup was set up may not list this prefix.
-  const { objects: listed = [], series = [] } =
+  const { objects: listedObjects = [], series = [] } =
     (await ignoreObjectError(listChangeLog(cluster, sinceMs, signal), signal)) ?? {};
-  const [indexes, corrupt] = await Promise.all([
-    listed.length > MAX_READS_WITHOUT_INDEX ? readIndexesSince(cluster, sinceMs, signal) : [],
+  const [indexes, corruptDigests] = await Promise.all([
+    listedObjects.length > MAX_READS_WITHOUT_INDEX ? readIndexesSince(cluster, sinceMs, signal) : [],
     series.length > 0 ? readCorruptDigests(cluster, signal) : new Set<string>(),
   ]);
-  const newest = new Set(listed.slice(-NEWEST_OBJECTS_READ).map(({ id }) => id));
-  const source = { readHeaders: createHeaderReader(cluster, indexes, signal, newest), series, corrupt };
-  const hours = Map.groupBy(listed, ({ id }) => hourOfId(id));
+  const newestIds = new Set(listedObjects.slice(-NEWEST_OBJECTS_READ).map(({ id }) => id));
+  const source = {
+    readHeaders: createHeaderReader(cluster, indexes, signal, newestIds),
+    series,
+    corrupt: corruptDigests,
+  };
+  const hours = Map.groupBy(listedObjects, ({ id }) => getIdHour(id));
   const readHour = async (objects: readonly ListedSegment[]) => {
-    const read = async () => {
-      const { found, skipped } = await readHeadersOfHour(cluster, objects, source, signal);
-      return { headers: sortUniqueById(found.flatMap((each) => each.headers)), skipped };
+    const loadHourHeaders = async () => {
+      const { found: foundHeaders, skipped } = await readHeadersOfHour(cluster, objects, source, signal);
+      return { headers: sortUniqueById(foundHeaders.flatMap((each) => each.headers)), skipped };
     };
-    if (indexes.length === 0 || corrupt.size > 0 || objects.some(({ id }) => newest.has(id))) return read();
+    if (indexes.length === 0 || corruptDigests.size > 0 || objects.some(({ id }) => newestIds.has(id)))
+      return loadHourHeaders();
     // A restore passes over a week of headers several times. An hour with skipped objects is read again each time.
     const key = `hour ${cluster.id} ${objects.map(({ id, size, modified }) => `${id} ${size} ${+modified}`).join()}`;
-    const result = await readOnce(cluster.store, key, read);
+    const result = await readOnce(cluster.store, key, loadHourHeaders);
     if (result.skipped.length > 0) cluster.store.memo?.results.delete(key);
     return result;
   };
   for await (const { result } of mapInOrder(hours.values(), HOURS_AT_ONCE, readHour)) {
     result.skipped.forEach(onSkipped);
-    const first = result.headers.findIndex(({ id }) => timeOfId(id) >= since);
-    if (first !== -1) yield result.headers.slice(first);
+    const firstIndex = result.headers.findIndex(({ id }) => parseIdTime(id) >= since);
+    if (firstIndex !== -1) yield result.headers.slice(firstIndex);
   }
 }
 
@@ -100,18 +105,23 @@ export async function readHeadersByObject(
     series: [],
     corrupt: new Set<string>(),
   };
-  const all: ObjectHeaders[] = [];
-  for (const hour of Map.groupBy(objects, ({ id }) => hourOfId(id)).values()) {
-    const { found, skipped } = await readHeadersOfHour(cluster, hour, source, signal);
+  const allHeaders: ObjectHeaders[] = [];
+  for (const hour of Map.groupBy(objects, ({ id }) => getIdHour(id)).values()) {
+    const { found: foundHeaders, skipped: skippedObjects } = await readHeadersOfHour(
+      cluster,
+      hour,
+      source,
+      signal,
+    );
     // A key that lacks an epoch does not see the segments of that epoch, and must not hide them from other readers.
-    all.push(
-      ...found.filter(
+    allHeaders.push(
+      ...foundHeaders.filter(
         ({ object, epoch }) =>
-          epoch <= cluster.ring.epoch && !skipped.some(({ id }) => id === segmentIdOf(object.id)),
+          epoch <= cluster.ring.epoch && !skippedObjects.some(({ id }) => id === getSegmentId(object.id)),
       ),
     );
   }
-  return all;
+  return allHeaders;
 }
 
 async function readCorruptDigests(
@@ -134,48 +144,51 @@ async function readHeadersOfHour(
   signal: AbortSignal | undefined,
   isSecondLook = false,
 ): Promise<{ readonly found: readonly ObjectHeaders[]; readonly skipped: readonly SkippedObject[] }> {
-  const skipped: SkippedObject[] = [];
+  const skippedObjects: SkippedObject[] = [];
   let missingCount = 0;
-  const skip = (object: ListedSegment, reason: SkippedObject['reason']): void =>
-    void skipped.push({ ...object, id: segmentIdOf(object.id), reason });
-  const read = async (object: ListedSegment): Promise<readonly ObjectHeaders[]> => {
+  const skipObject = (object: ListedSegment, reason: SkippedObject['reason']): void =>
+    void skippedObjects.push({ ...object, id: getSegmentId(object.id), reason });
+  const readValidHeaders = async (object: ListedSegment): Promise<readonly ObjectHeaders[]> => {
     try {
-      const all = await source.readHeaders(object);
-      const headers = all.headers.filter((head) => arrivedBeforeRevocation(cluster, head));
-      if (headers.length < all.headers.length) skip(object, 'revoked-key');
-      return [{ ...all, headers }];
+      const allHeaders = await source.readHeaders(object);
+      const headers = allHeaders.headers.filter((head) => arrivedBeforeRevocation(cluster, head));
+      if (headers.length < allHeaders.headers.length) skipObject(object, 'revoked-key');
+      return [{ ...allHeaders, headers }];
     } catch (error) {
       if (signal?.aborted === true || !isObjectError(error)) throw error;
       if (error.code === 'storage.not-found' || error.code === 'object.missing') missingCount++;
-      else skip(object, error.code === 'key.ended' ? 'revoked-key' : 'corrupt');
+      else skipObject(object, error.code === 'key.ended' ? 'revoked-key' : 'corrupt');
       return [];
     }
   };
   const readAll = async (batch: readonly ListedSegment[]) =>
-    (await mapConcurrently(batch, HEADER_READS_AT_ONCE, read)).flat();
-  const joined = await readAll(objects.filter(({ id }) => isJoinedId(id)));
-  const joinedIds = new Set(joined.flatMap(({ headers }) => headers.map(({ id }) => id)));
-  const isUnknown = ({ id }: ListedSegment): boolean => !isJoinedId(id) && !joinedIds.has(segmentIdOf(id));
-  const single = await readAll(objects.filter(isUnknown));
+    (await mapConcurrently(batch, HEADER_READS_AT_ONCE, readValidHeaders)).flat();
+  const joinedHeaders = await readAll(objects.filter(({ id }) => isJoinedId(id)));
+  const joinedIds = new Set(joinedHeaders.flatMap(({ headers }) => headers.map(({ id }) => id)));
+  const isUnknown = ({ id }: ListedSegment): boolean => !isJoinedId(id) && !joinedIds.has(getSegmentId(id));
+  const singleHeaders = await readAll(objects.filter(isUnknown));
   // A prune has merged some objects since they were listed.
   if (missingCount > 0 && !isSecondLook) {
-    const current = [
+    const currentObjects = [
       ...(await listObjectsOfHour(cluster, objects[0]!.id, signal)),
       ...objects.filter(({ id }) => isRecentId(id)),
     ];
-    return readHeadersOfHour(cluster, current, source, signal, true);
+    return readHeadersOfHour(cluster, currentObjects, source, signal, true);
   }
-  const withCorruptRows =
+  const segmentsWithCorruptRows =
     source.corrupt.size === 0
       ? []
-      : [...joined, ...single].flatMap(({ headers }) =>
+      : [...joinedHeaders, ...singleHeaders].flatMap(({ headers }) =>
           headers.filter(({ digest }) => source.corrupt.has(digest)),
         );
   const rolledUpSegments = await listSegmentsBehindRollUps(
     cluster,
-    [...skipped.filter(isUnknown), ...withCorruptRows],
+    [...skippedObjects.filter(isUnknown), ...segmentsWithCorruptRows],
     signal,
     source.series,
   );
-  return { found: [...joined, ...single, ...(await readAll(rolledUpSegments.filter(isUnknown)))], skipped };
+  return {
+    found: [...joinedHeaders, ...singleHeaders, ...(await readAll(rolledUpSegments.filter(isUnknown)))],
+    skipped: skippedObjects,
+  };
 }

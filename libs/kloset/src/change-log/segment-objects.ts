@@ -1,7 +1,7 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { isIndexId, isRecentId } from '../format/change-log-names.ts';
-import { CHANGE_LOG_PREFIX, changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
+import { CHANGE_LOG_PREFIX, changeLogObjectName, isJoinedId, getSegmentId } from '../format/object-names.ts';
 import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -17,7 +17,7 @@ const AT_ONCE = 8;
 /** How much of an object is read first. This nearly always includes all headers. */
 const FIRST_BYTES = { single: 16 * 1024, joined: 32 * 1024, recent: 64 * 1024 };
 
-export function magicOfId(id: string): Magic {
+export function getObjectMagic(id: string): Magic {
   return isIndexId(id) ? 'KLI' : isJoinedId(id) ? 'KLJ' : 'KLF';
 }
 
@@ -43,10 +43,10 @@ export async function listSegments(
   options?: { readonly signal?: AbortSignal | undefined },
 ): Promise<readonly ListedSegment[]> {
   const objects = await listSegmentObjects(cluster, options);
-  const all = await mapConcurrently(objects, AT_ONCE, (each) =>
+  const segmentsPerObject = await mapConcurrently(objects, AT_ONCE, (each) =>
     listSegmentsInObject(cluster, each, options?.signal),
   );
-  return sortUniqueById(all.flat());
+  return sortUniqueById(segmentsPerObject.flat());
 }
 
 /** Lists the segments in an object without a key. A corrupt object has none. */
@@ -55,9 +55,9 @@ export async function listSegmentsInObject(
   object: ListedSegment,
   signal?: AbortSignal,
 ): Promise<readonly ListedSegment[]> {
-  if (!isJoinedId(object.id)) return [{ ...object, id: segmentIdOf(object.id) }];
+  if (!isJoinedId(object.id)) return [{ ...object, id: getSegmentId(object.id) }];
   const name = changeLogObjectName(cluster.id, object.id);
-  const read = async (): Promise<readonly ListedSegment[]> =>
+  const readJoinedSegments = async (): Promise<readonly ListedSegment[]> =>
     listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(
       ({ id, arrived, head, size }) => ({
         id,
@@ -65,7 +65,7 @@ export async function listSegmentsInObject(
         size: HEADER_BYTES + 4 + head.length + size + TRAILER_BYTES,
       }),
     );
-  return (await ignoreObjectError(read(), signal)) ?? [];
+  return (await ignoreObjectError(readJoinedSegments(), signal)) ?? [];
 }
 
 /** Reads the first bytes of an object, including all headers. */
@@ -82,13 +82,16 @@ export async function readHeaderBytes(
       : findHeldObject(store, name);
   if (cachedObject !== undefined) return cachedObject;
   const maxBytes = Math.min(size, SEGMENT_BYTES.most);
-  const read = (offset: number, end: number): Promise<Buffer> =>
+  const readRange = (offset: number, end: number): Promise<Buffer> =>
     store.storage.get(name, { offset, length: Math.min(end, maxBytes) - offset }, { signal });
-  const first = await read(0, FIRST_BYTES[isJoinedId(id) ? 'joined' : isRecentId(id) ? 'recent' : 'single']);
-  const end = isJoinedId(id) ? findHeadersEnd(first, name) : findHeaderEnd(first, name);
-  if (end <= first.length || first.length === maxBytes) return first;
+  const firstBytes = await readRange(
+    0,
+    FIRST_BYTES[isJoinedId(id) ? 'joined' : isRecentId(id) ? 'recent' : 'single'],
+  );
+  const end = isJoinedId(id) ? findHeadersEnd(firstBytes, name) : findHeaderEnd(firstBytes, name);
+  if (end <= firstBytes.length || firstBytes.length === maxBytes) return firstBytes;
   return withMemoryBudget(store.storage.url, end, async () =>
-    Buffer.concat([first, await read(first.length, end)]),
+    Buffer.concat([firstBytes, await readRange(firstBytes.length, end)]),
   );
 }
 
@@ -103,7 +106,7 @@ export function readEncryptedSegment(
 ): Promise<Buffer> {
   const name = changeLogObjectName(cluster, id);
   return readObject(store, name, SEGMENT_BYTES, (bytes) => {
-    decodeHeader(magicOfId(id), verifyChecksumTrailer(bytes, name), name);
+    decodeHeader(getObjectMagic(id), verifyChecksumTrailer(bytes, name), name);
     return bytes;
   });
 }
@@ -124,6 +127,6 @@ export function wouldBeIgnored(
   epochs: Parameters<typeof arrivedAfterEpochEnd>[0]['epochs'],
   arrived: Date,
 ): boolean {
-  const epoch = decodeHeader(magicOfId(id), bytes, id);
+  const epoch = decodeHeader(getObjectMagic(id), bytes, id);
   return arrivedAfterEpochEnd({ epochs }, epoch, arrived, isJoinedId(id) ? 0 : undefined);
 }

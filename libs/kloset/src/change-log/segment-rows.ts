@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, isJoinedId, segmentIdOf } from '../format/object-names.ts';
+import { changeLogObjectName, isJoinedId, getSegmentId } from '../format/object-names.ts';
 import { TRAILER_BYTES, verifyChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
@@ -54,9 +54,9 @@ export async function* readRowsOfSegments<Head extends Omit<StoredSegment, 'time
   heads: readonly Head[],
   signal?: AbortSignal,
 ): AsyncGenerator<{ readonly head: Head; readonly chunk: Uint8Array | undefined }> {
-  const read = (run: readonly Head[]) => readAdjacentChunks(cluster, run, signal);
-  for await (const { item, result } of mapInOrder(groupAdjacent(heads), RUNS_AT_ONCE, read))
-    for (const [at, head] of item.entries()) yield { head, chunk: result[at] };
+  const readRun = (run: readonly Head[]) => readAdjacentChunks(cluster, run, signal);
+  for await (const { item, result } of mapInOrder(groupAdjacent(heads), RUNS_AT_ONCE, readRun))
+    for (const [index, head] of item.entries()) yield { head, chunk: result[index] };
 }
 
 function groupAdjacent<Head extends Pick<StoredSegment, 'rows'>>(
@@ -66,9 +66,9 @@ function groupAdjacent<Head extends Pick<StoredSegment, 'rows'>>(
   let bytes = 0;
   for (const head of heads) {
     const { object, offset, size } = head.rows;
-    const last = runs.at(-1)?.at(-1)?.rows;
+    const previousRows = runs.at(-1)?.at(-1)?.rows;
     bytes += size;
-    const isNext = last?.object === object && last.offset + last.size === offset;
+    const isNext = previousRows?.object === object && previousRows.offset + previousRows.size === offset;
     if (isNext && bytes <= TOGETHER_BYTES) runs.at(-1)!.push(head);
     else {
       runs.push([head]);
@@ -87,7 +87,7 @@ async function readAdjacentChunks(
   const length = run.reduce((sum, { rows }) => sum + rows.size, 0);
   const name = changeLogObjectName(cluster.id, object);
   const { storage } = cluster.store;
-  const all =
+  const combinedBytes =
     run.length === 1
       ? undefined
       : await ignoreObjectError(
@@ -96,7 +96,7 @@ async function readAdjacentChunks(
         );
   return mapConcurrently(run, READS_AT_ONCE, async (head) => {
     const start = head.rows.offset - offset;
-    const chunk = all?.subarray(start, start + head.rows.size);
+    const chunk = combinedBytes?.subarray(start, start + head.rows.size);
     if (chunk !== undefined && hash('sha256', chunk, 'hex') === head.digest) return chunk;
     return readRowsIfIntact(cluster, head, signal);
   });
@@ -142,15 +142,15 @@ async function readChunkAtKnownOffset(
 export async function readSegment(cluster: Cluster, id: string, signal?: AbortSignal): Promise<Segment> {
   const name = changeLogObjectName(cluster.id, id);
   try {
-    const open = (bytes: Buffer): Segment => openSegment(cluster, id, bytes);
-    return await readObject(cluster.store, name, SEGMENT_BYTES, open, signal);
+    const openSegmentBytes = (bytes: Buffer): Segment => openSegment(cluster, id, bytes);
+    return await readObject(cluster.store, name, SEGMENT_BYTES, openSegmentBytes, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    const joined = await ignoreObjectError(readSegmentFromJoinedObject(cluster, id, signal), signal);
-    if (joined !== undefined) return joined;
-    const recent = await ignoreObjectError(findRecentSegment(cluster, id, signal), signal);
-    if (recent === undefined) throw error;
-    return readSegment(cluster, recent.id, signal);
+    const joinedSegment = await ignoreObjectError(readSegmentFromJoinedObject(cluster, id, signal), signal);
+    if (joinedSegment !== undefined) return joinedSegment;
+    const recentSegment = await ignoreObjectError(findRecentSegment(cluster, id, signal), signal);
+    if (recentSegment === undefined) throw error;
+    return readSegment(cluster, recentSegment.id, signal);
   }
 }
 
@@ -162,7 +162,7 @@ async function readSegmentFromJoinedObject(
   for (const object of await listObjectsOfHour(cluster, id, signal)) {
     if (!isJoinedId(object.id)) continue;
     const heads = await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal);
-    const head = heads?.find((each) => each.id === segmentIdOf(id));
+    const head = heads?.find((each) => each.id === getSegmentId(id));
     const chunk = head && (await ignoreObjectError(readChunkAtKnownOffset(cluster, head, signal), signal));
     if (chunk === undefined) continue;
     const { arrived: _arrived, rows: _rows, ...segment } = head!;

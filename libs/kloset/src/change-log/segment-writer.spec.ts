@@ -7,7 +7,7 @@ import { countDeletedNewerBackups } from '../readers/deleted-backups.ts';
 import { isIndexId, isRecentId } from '../format/change-log-names.ts';
 import { changeLogObjectName, isJoinedId, newTimestampedId } from '../format/object-names.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
@@ -351,7 +351,7 @@ describe('header indexes', () => {
 
   it('are ignored if they arrive with a rotated key', async () => {
     await writeIndexedLog();
-    const rotated = { ...cluster, ring: ownerRing(addEpoch(test.bundle, clock.now)) };
+    const rotated = { ...cluster, ring: createOwnerRing(addEpoch(test.bundle, clock.now)) };
     clock.now = new Date(+clock.now + 2 * HOUR_MS);
     await forge();
     expect(await readSpans(withMemo(rotated))).toBe(await readSpans());

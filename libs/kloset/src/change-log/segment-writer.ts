@@ -8,7 +8,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Batch, batchPrefix, fitsSeries, MAX_BATCHES, rollUpId } from '../format/change-log-names.ts';
-import { newTimestampedId, segmentIdOf, timeOfId } from '../format/object-names.ts';
+import { newTimestampedId, getSegmentId, parseIdTime } from '../format/object-names.ts';
 import { canRollUp, rollUp, type SegmentContent } from './roll-up.ts';
 import { type SegmentDescription } from './segment-schema.ts';
 import { putSegment } from './segment.ts';
@@ -64,19 +64,21 @@ export class SegmentWriter {
       this.#indexIfDue(cluster, id);
       return id;
     }
-    const open = this.#batch;
+    const openBatch = this.#batch;
     const keepsSeries =
-      open !== undefined && fitsSeries(open.series, receivedAt) && open.number + 1 < MAX_BATCHES;
-    const full = keepsSeries && this.#fits(open, content, receivedAt) ? undefined : open;
+      openBatch !== undefined &&
+      fitsSeries(openBatch.series, receivedAt) &&
+      openBatch.number + 1 < MAX_BATCHES;
+    const fullBatch = keepsSeries && this.#fits(openBatch, content, receivedAt) ? undefined : openBatch;
     const batch: OpenBatch = !keepsSeries
       ? { series: newTimestampedId(receivedAt), number: 0, members: [] }
-      : full === undefined
-        ? open
-        : { series: open.series, number: open.number + 1, members: [] };
-    const rollUpOfFull = full && nameRollUp(full, !keepsSeries);
+      : fullBatch === undefined
+        ? openBatch
+        : { series: openBatch.series, number: openBatch.number + 1, members: [] };
+    const rollUpOfFull = fullBatch && buildRollUpId(fullBatch, !keepsSeries);
     // A prune deletes the recent segments, so a batch names the roll-up before it as its predecessor.
     const description =
-      full !== undefined && endsWith(full, content.description.previous)
+      fullBatch !== undefined && endsWith(fullBatch, content.description.previous)
         ? { ...content.description, previous: rollUpOfFull }
         : content.description;
     const id = batchPrefix(batch) + newTimestampedId(receivedAt);
@@ -87,15 +89,15 @@ export class SegmentWriter {
       this.#batch = batch;
     } finally {
       this.#isMemoryShort = this.#options.holdMemory?.(countBytes(this.#batch)) === true;
-      if (full !== undefined) this.#putRollUp(cluster, full, rollUpOfFull!);
+      if (fullBatch !== undefined) this.#putRollUp(cluster, fullBatch, rollUpOfFull!);
     }
     this.#options.onPut?.(cluster, id, description);
-    return segmentIdOf(id);
+    return getSegmentId(id);
   }
 
   /** Stores the last roll-up, and waits for the uploads in the background. */
   async close(cluster: Cluster): Promise<void> {
-    if (this.#batch !== undefined) this.#putRollUp(cluster, this.#batch, nameRollUp(this.#batch, true));
+    if (this.#batch !== undefined) this.#putRollUp(cluster, this.#batch, buildRollUpId(this.#batch, true));
     this.#batch = undefined;
     await this.settle();
   }
@@ -109,7 +111,7 @@ export class SegmentWriter {
     const { members } = batch;
     return (
       !this.#isMemoryShort &&
-      Math.abs(+receivedAt - +timeOfId(members[0]!.id)) < BATCH_MS &&
+      Math.abs(+receivedAt - +parseIdTime(members[0]!.id)) < BATCH_MS &&
       countBytes(batch) + rows.bytes.length <= BATCH_BYTES &&
       endsWith(batch, description.previous) &&
       canRollUp(
@@ -120,9 +122,9 @@ export class SegmentWriter {
   }
 
   #putRollUp(cluster: Cluster, { members }: OpenBatch, id: string): void {
-    this.#inBackground('a roll-up of the change log', async () => {
+    this.#runInBackground('a roll-up of the change log', async () => {
       const { description, rows } = rollUp(members);
-      await putSegment(cluster, description, rows, timeOfId(id), id);
+      await putSegment(cluster, description, rows, parseIdTime(id), id);
       this.#options.onPut?.(cluster, id);
       this.#indexIfDue(cluster, id);
     });
@@ -131,23 +133,23 @@ export class SegmentWriter {
   /** @param id of the newest ordinary segment. The periods before it are complete. */
   #indexIfDue(cluster: Cluster, id: string): void {
     const { limitConcurrency, signal = new AbortController().signal } = this.#options;
-    const timeMs = +timeOfId(id);
+    const timeMs = +parseIdTime(id);
     const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
     // If the clock has been set back, the next index is due earlier than planned.
     const dueAtMs = Math.min(this.#nextIndexAtMs ?? Infinity, endOfPeriod(timeMs + FIRST_INDEX_AFTER_MS));
     this.#nextIndexAtMs = timeMs < dueAtMs ? dueAtMs : endOfPeriod(timeMs);
     if (timeMs < dueAtMs || signal.aborted) return;
-    const index = async (): Promise<void> =>
+    const updateIndexes = async (): Promise<void> =>
       indexNewPeriods(cluster, Math.min(timeMs, +(await cluster.store.storage.now())), signal);
-    this.#inBackground('an index of the change log', () =>
-      (limitConcurrency?.(index) ?? index()).catch((error: unknown) => {
+    this.#runInBackground('an index of the change log', () =>
+      (limitConcurrency?.(updateIndexes) ?? updateIndexes()).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       }),
     );
   }
 
-  #inBackground(subject: string, work: () => Promise<void>): void {
-    const running = work()
+  #runInBackground(subject: string, work: () => Promise<void>): void {
+    const backgroundTask = work()
       .then(
         () => void this.#failing.delete(subject),
         (error: unknown) => {
@@ -158,19 +160,20 @@ export class SegmentWriter {
           this.#failing.add(subject);
         },
       )
-      .finally(() => this.#background.delete(running));
-    this.#background.add(running);
+      .finally(() => this.#background.delete(backgroundTask));
+    this.#background.add(backgroundTask);
   }
 }
 
 /** Like every segment, a roll-up has the time of its last revision. */
-function nameRollUp({ members }: OpenBatch, isLast: boolean): string {
-  const dated = members.findLast(({ description: { after, to } }) => to > after) ?? members.at(-1)!;
-  return rollUpId(dated.id, isLast);
+function buildRollUpId({ members }: OpenBatch, isLast: boolean): string {
+  const timeSourceSegment =
+    members.findLast(({ description: { after, to } }) => to > after) ?? members.at(-1)!;
+  return rollUpId(timeSourceSegment.id, isLast);
 }
 
 function endsWith({ members }: OpenBatch, segment: string | undefined): boolean {
-  return segmentIdOf(members.at(-1)!.id) === segment;
+  return getSegmentId(members.at(-1)!.id) === segment;
 }
 
 function countBytes(batch: OpenBatch | undefined): number {

@@ -3,7 +3,7 @@ import { crc32c, readMainRevision } from '@etcd-kloset/mvcc';
 import type * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/byte-reader-writer.ts';
-import { changeLogObjectName, newTimestampedId, segmentIdOf } from '../format/object-names.ts';
+import { changeLogObjectName, newTimestampedId, getSegmentId } from '../format/object-names.ts';
 import { parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
 import {
@@ -93,7 +93,10 @@ export async function putSegment(
     chunk: hash('sha256', chunk, 'hex'),
   };
   const head = encryptMetadata(
-    { key: ring.metadataKey(cluster, epoch), context: encryptionContext(ring.store, cluster, id, epoch) },
+    {
+      key: ring.metadataKey(cluster, epoch),
+      context: buildEncryptionContext(ring.store, cluster, id, epoch),
+    },
     compressWithSize([Buffer.from(JSON.stringify(fields))]),
   );
   const size = Buffer.alloc(4);
@@ -133,10 +136,10 @@ export function putRetraction(
 }
 
 function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array | undefined {
-  let at = 0;
+  let offset = 0;
   for (const length of lengths) {
-    if (readMainRevision(bytes, at) === revision) return bytes.subarray(at, at + length);
-    at += length;
+    if (readMainRevision(bytes, offset) === revision) return bytes.subarray(offset, offset + length);
+    offset += length;
   }
   return undefined;
 }
@@ -144,12 +147,12 @@ function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array
 /** Returns, for each revision, its number and the checksums of its rows. */
 function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
   const revisions: number[][] = [];
-  let at = 0;
+  let offset = 0;
   for (const length of lengths) {
-    const main = readMainRevision(bytes, at);
-    const crc = crc32c(bytes.subarray(at, (at += length)));
-    if (revisions.at(-1)?.[0] === main) revisions.at(-1)!.push(crc);
-    else revisions.push([main, crc]);
+    const mainRevision = readMainRevision(bytes, offset);
+    const crc = crc32c(bytes.subarray(offset, (offset += length)));
+    if (revisions.at(-1)?.[0] === mainRevision) revisions.at(-1)!.push(crc);
+    else revisions.push([mainRevision, crc]);
   }
   return revisions;
 }
@@ -170,9 +173,9 @@ function encodeRowCrcs(
 
 /** Returns the keyed hash of a row's key and value, in hexadecimal. */
 export function hashOfRow(idKey: Uint8Array, row: Uint8Array): string {
-  const out = Buffer.alloc(ROW_HASH_BYTES);
-  createRowHasher(idKey)(row, 0, row.length, out, 0);
-  return out.toString('hex');
+  const rowHash = Buffer.alloc(ROW_HASH_BYTES);
+  createRowHasher(idKey)(row, 0, row.length, rowHash, 0);
+  return rowHash.toString('hex');
 }
 
 /** The parts of a segment's object. */
@@ -232,18 +235,21 @@ export function openSegmentHeader(
   { id, epoch, head }: Pick<SegmentParts, 'epoch' | 'head'> & Pick<SegmentHeader, 'id'>,
 ): SegmentHeader {
   const name = changeLogObjectName(cluster, id);
-  const plain = decryptMetadata(
-    { key: ring.metadataKey(cluster, epoch), context: encryptionContext(ring.store, cluster, id, epoch) },
+  const plaintext = decryptMetadata(
+    {
+      key: ring.metadataKey(cluster, epoch),
+      context: buildEncryptionContext(ring.store, cluster, id, epoch),
+    },
     head,
   );
   const {
     format: _format,
     chunk: digest,
     ...fields
-  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSize(plain, name), name);
-  return { ...fields, id: segmentIdOf(id), epoch, digest };
+  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSize(plaintext, name), name);
+  return { ...fields, id: getSegmentId(id), epoch, digest };
 }
 
-function encryptionContext(store: string, cluster: string, id: string, epoch: number): ObjectContext {
-  return { format: FORMAT_VERSION, store, cluster, kind: 'followed', id: segmentIdOf(id), epoch };
+function buildEncryptionContext(store: string, cluster: string, id: string, epoch: number): ObjectContext {
+  return { format: FORMAT_VERSION, store, cluster, kind: 'followed', id: getSegmentId(id), epoch };
 }

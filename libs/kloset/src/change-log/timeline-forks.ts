@@ -20,9 +20,9 @@ import {
   type HistoryPiece,
   isObservation,
   isSegment,
-  lastRevisionOf,
+  getLastRevision,
   listCheckpoints,
-  observedAtMs,
+  getObservationTimeMs,
   writtenByMs,
 } from './history-evidence.ts';
 import { readCheckpoints } from './row-checksums.ts';
@@ -47,7 +47,7 @@ class PieceList {
 
   add(piece: HistoryPiece): this {
     this.pieces.push(piece);
-    this.#highest.push(Math.max(lastRevisionOf(piece), this.#highest.at(-1) ?? 0));
+    this.#highest.push(Math.max(getLastRevision(piece), this.#highest.at(-1) ?? 0));
     return this;
   }
 
@@ -56,7 +56,7 @@ class PieceList {
     const matchingPieces: HistoryPiece[] = [];
     for (let index = this.pieces.length - 1; (this.#highest[index] ?? -1) >= revision; index--) {
       const piece = this.pieces[index]!;
-      if (lastRevisionOf(piece) >= revision) matchingPieces.push(piece);
+      if (getLastRevision(piece) >= revision) matchingPieces.push(piece);
       if (this.#highest[index] === revision && listCheckpoints(piece).has(revision)) break;
     }
     return matchingPieces;
@@ -64,10 +64,10 @@ class PieceList {
 
   /** Removes the pieces that match, and returns them. */
   extract(matches: (piece: HistoryPiece) => boolean): HistoryPiece[] {
-    const all = this.pieces.splice(0);
+    const allPieces = this.pieces.splice(0);
     this.#highest.length = 0;
-    for (const piece of all) if (!matches(piece)) this.add(piece);
-    return all.filter(matches);
+    for (const piece of allPieces) if (!matches(piece)) this.add(piece);
+    return allPieces.filter(matches);
   }
 }
 
@@ -89,29 +89,38 @@ export async function separateForks(
   );
   const overtakenSnapshots = findOvertakenSnapshots(snapshots);
   const findConflicts = async (list: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
-    const linked = isSegment(piece) ? piece.after : (piece.etcd.linkedRevision ?? piece.compactRevision);
-    const earlier = list.findReaching(isSegment(piece) ? linked : Math.max(linked, piece.compactRevision));
-    const uncompared = isSegment(piece)
+    const linkedRevision = isSegment(piece)
+      ? piece.after
+      : (piece.etcd.linkedRevision ?? piece.compactRevision);
+    const earlierPieces = list.findReaching(
+      isSegment(piece) ? linkedRevision : Math.max(linkedRevision, piece.compactRevision),
+    );
+    const uncomparedSnapshots = isSegment(piece)
       ? []
       : [...overtakenSnapshots].filter(
           (each) => each.revision <= piece.revision && list.pieces.includes(each),
         );
-    const conflicts = [...earlier, ...uncompared].filter((each) => contradicts(each, piece));
+    const conflicts = [...earlierPieces, ...uncomparedSnapshots].filter((each) => contradicts(each, piece));
     if (conflicts.length > 0) return conflicts;
     // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
     if (isSegment(piece))
-      return piece.connectedAt === undefined ? findDifferingSnapshots(cluster, earlier, piece, signal) : [];
+      return piece.connectedAt === undefined
+        ? findDifferingSnapshots(cluster, earlierPieces, piece, signal)
+        : [];
     // If a later segment continues a segment, only the later one is compared. Version 0.2 compared snapshots without recording it.
-    const uncomparedPieces = earlier.filter(
+    const uncomparedPieces = earlierPieces.filter(
       (each) =>
-        lastRevisionOf(each) > linked &&
+        getLastRevision(each) > linkedRevision &&
         (isSegment(each)
           ? !continuedEnds.has(`${each.to} ${each.lastCrc}`)
           : piece.etcd.linkedRevision !== undefined),
     );
-    for (const each of uncompared) if (each.revision < piece.revision) overtakenSnapshots.delete(each);
-    const comparable = uncompared.filter(({ revision }) => revision >= piece.compactRevision);
-    return findDifferingPieces(cluster, piece, [...uncomparedPieces, ...comparable], signal);
+    for (const uncomparedSnapshot of uncomparedSnapshots)
+      if (uncomparedSnapshot.revision < piece.revision) overtakenSnapshots.delete(uncomparedSnapshot);
+    const comparableSnapshots = uncomparedSnapshots.filter(
+      ({ revision }) => revision >= piece.compactRevision,
+    );
+    return findDifferingPieces(cluster, piece, [...uncomparedPieces, ...comparableSnapshots], signal);
   };
 
   // The pieces are ordered by a lower bound of their time, so the last one of a list need not be the one that reaches furthest.
@@ -126,27 +135,28 @@ export async function separateForks(
 
   const lists = [new PieceList()];
   for (const piece of [...snapshots, ...observations].sort(compareByObservation)) {
-    const current = lists.at(-1)!;
-    const conflicts = await findConflicts(current, piece);
-    const resumed = conflicts.length === 0 ? current : await findResumedList(lists.slice(0, -1), piece);
-    if (resumed !== undefined) lists.push(...lists.splice(lists.indexOf(resumed.add(piece)), 1));
+    const currentList = lists.at(-1)!;
+    const conflicts = await findConflicts(currentList, piece);
+    const resumedList =
+      conflicts.length === 0 ? currentList : await findResumedList(lists.slice(0, -1), piece);
+    if (resumedList !== undefined) lists.push(...lists.splice(lists.indexOf(resumedList.add(piece)), 1));
     else if (!isSegment(piece)) lists.push(new PieceList().add(piece));
     else {
       // Two followers store the same revisions, and the search for conflicts stops at the first of them.
-      const undonePieces = current.extract(
+      const undonePieces = currentList.extract(
         (each) =>
           conflicts.includes(each) ||
           isBeyondFork(each, piece) ||
-          (lastRevisionOf(each) === piece.after && contradicts(each, piece)),
+          (getLastRevision(each) === piece.after && contradicts(each, piece)),
       );
-      if (undonePieces.every(isSegment)) current.undone.push(...undonePieces);
+      if (undonePieces.every(isSegment)) currentList.undone.push(...undonePieces);
       else
         lists.splice(
           -1,
           0,
           undonePieces.reduce((list, each) => list.add(each), new PieceList()),
         );
-      current.add(piece);
+      currentList.add(piece);
     }
   }
   return lists
@@ -175,16 +185,16 @@ function findOvertakenSnapshots(snapshots: readonly SnapshotSummary[]): Set<Snap
 
 /** Whether a piece continues the last one of a list, as it does when a rollback is undone. */
 function endsBefore({ pieces }: PieceList, piece: HistoryPiece): boolean {
-  const last = pieces.at(-1);
-  if (last === undefined || !isSegment(piece)) return false;
+  const lastPiece = pieces.at(-1);
+  if (lastPiece === undefined || !isSegment(piece)) return false;
   return (
-    lastRevisionOf(last) === piece.after &&
-    checkpointsMatch(findEndCheckpoint(last), findStartCheckpoint(piece))
+    getLastRevision(lastPiece) === piece.after &&
+    checkpointsMatch(findEndCheckpoint(lastPiece), findStartCheckpoint(piece))
   );
 }
 
 function isBeyondFork(earlier: HistoryPiece, segment: SegmentOutline): boolean {
-  const end = lastRevisionOf(earlier);
+  const end = getLastRevision(earlier);
   return (
     end > segment.after &&
     compareCheckpoints(listCheckpoints(earlier), listCheckpoints(segment)).sharedRevision < end
@@ -193,7 +203,7 @@ function isBeyondFork(earlier: HistoryPiece, segment: SegmentOutline): boolean {
 
 /** Whether a later piece has other rows than an earlier one, or shows that the revision went back. */
 function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
-  const end = lastRevisionOf(earlier);
+  const end = getLastRevision(earlier);
   if (isSegment(earlier) && isSegment(later) && end === later.after)
     return checkpointsDiffer(findEndCheckpoint(earlier), findStartCheckpoint(later));
   const { hasDiverged, sharedRevision } = compareCheckpoints(
@@ -202,14 +212,16 @@ function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
   );
   // The rows of a corrupt member differ without any rollback.
   if (hasDiverged) return ![earlier, later].some((each) => !isSegment(each) && each.proof === 'mismatch');
-  return sharedRevision < end && lastKnownToBeBelow(later, end) > writtenByMs(earlier) + CLOCK_MARGIN_MS;
+  return (
+    sharedRevision < end && findLastTimeBelowRevision(later, end) > writtenByMs(earlier) + CLOCK_MARGIN_MS
+  );
 }
 
 /** Returns the last time at which a piece shows the cluster below a revision. */
-function lastKnownToBeBelow(piece: HistoryPiece, revision: number): number {
+function findLastTimeBelowRevision(piece: HistoryPiece, revision: number): number {
   // Without a quorum, the source of a snapshot may be a member that is behind.
   if (!isSegment(piece))
-    return piece.proof === 'proven' && lastRevisionOf(piece) < revision ? observedAtMs(piece) : 0;
+    return piece.proof === 'proven' && getLastRevision(piece) < revision ? getObservationTimeMs(piece) : 0;
   if (piece.to < revision && piece.upToDateAt !== undefined) return piece.upToDateAt;
   const write = decodeWriteTimes(piece.writeTimes).findLast(([written]) => written <= revision);
   return write === undefined ? 0 : write[1] - (piece.clockError ?? 0);
@@ -222,11 +234,14 @@ async function findDifferingSnapshots(
   segment: SegmentOutline,
   signal: AbortSignal | undefined,
 ): Promise<HistoryPiece[]> {
-  const differing: HistoryPiece[] = [];
-  for (const each of earlier)
-    if (!isSegment(each) && (await findDifferingPieces(cluster, each, [segment], signal)).length > 0)
-      differing.push(each);
-  return differing;
+  const differingPieces: HistoryPiece[] = [];
+  for (const earlierPiece of earlier)
+    if (
+      !isSegment(earlierPiece) &&
+      (await findDifferingPieces(cluster, earlierPiece, [segment], signal)).length > 0
+    )
+      differingPieces.push(earlierPiece);
+  return differingPieces;
 }
 
 /** Compares other pieces with the rows that a snapshot still has of their revisions. */
@@ -236,18 +251,19 @@ async function findDifferingPieces(
   earlier: readonly HistoryPiece[],
   signal: AbortSignal | undefined,
 ): Promise<HistoryPiece[]> {
-  const comparable = earlier.filter((each) => lastRevisionOf(each) < snapshot.revision);
-  if (comparable.length === 0 || snapshot.encoding !== 'rows' || snapshot.proof === 'mismatch') return [];
-  const revisions = comparable.flatMap((each) => [...listCheckpoints(each).keys()]);
-  const read = async () =>
+  const comparablePieces = earlier.filter((each) => getLastRevision(each) < snapshot.revision);
+  if (comparablePieces.length === 0 || snapshot.encoding !== 'rows' || snapshot.proof === 'mismatch')
+    return [];
+  const revisions = comparablePieces.flatMap((each) => [...listCheckpoints(each).keys()]);
+  const loadCheckpoints = async () =>
     readCheckpoints(
       cluster,
       (await readSnapshot(cluster, snapshot.id)).map,
       snapshot.compactRevision,
       new Set(revisions),
     );
-  const rows = await ignoreObjectError(read(), signal);
+  const rows = await ignoreObjectError(loadCheckpoints(), signal);
   return rows === undefined
     ? []
-    : comparable.filter((each) => compareCheckpoints(listCheckpoints(each), rows).hasDiverged);
+    : comparablePieces.filter((each) => compareCheckpoints(listCheckpoints(each), rows).hasDiverged);
 }

@@ -61,18 +61,22 @@ export async function readHistory(
   if (snapshots.length === 0) return { timelines: [], segments: [], skipped: [] };
   // An imported file may be dated by its import, so segments from long before that can have newer writes.
   const hasOnlyImports = snapshots.every(({ etcd }) => etcd.clusterId === undefined);
-  const oldest = hasOnlyImports
+  const oldestMs = hasOnlyImports
     ? 0
     : snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
-  const skipped: SkippedObject[] = [];
+  const skippedObjects: SkippedObject[] = [];
   // The oldest snapshot holds revisions from shortly before it was taken, and their times are in earlier segments.
   const segments = await readSegmentOutlines(
     cluster,
-    new Date(Math.max(1, oldest - 2 * SKEW_MS)),
+    new Date(Math.max(1, oldestMs - 2 * SKEW_MS)),
     signal,
-    (each) => skipped.push(each),
+    (each) => skippedObjects.push(each),
   );
-  return { timelines: await groupIntoTimelines(cluster, snapshots, segments, signal), segments, skipped };
+  return {
+    timelines: await groupIntoTimelines(cluster, snapshots, segments, signal),
+    segments,
+    skipped: skippedObjects,
+  };
 }
 
 async function groupIntoTimelines(
@@ -81,14 +85,16 @@ async function groupIntoTimelines(
   segments: readonly SegmentOutline[],
   signal: AbortSignal | undefined,
 ): Promise<readonly Timeline[]> {
-  const unnumbered = segments.filter(({ timeline }) => timeline === undefined);
-  const drafts = await deriveTimelines(cluster, snapshots, unnumbered, signal);
-  const find = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
+  const unnumberedSegments = segments.filter(({ timeline }) => timeline === undefined);
+  const drafts = await deriveTimelines(cluster, snapshots, unnumberedSegments, signal);
+  const findDraft = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
     const clusterDrafts = drafts.filter((draft) => draft.etcdCluster === etcdCluster);
-    const derived = timeline === 1 ? clusterDrafts.findLast(({ number }) => number === undefined) : undefined;
-    return clusterDrafts.findLast(({ number }) => number === timeline) ?? derived;
+    const derivedTimeline =
+      timeline === 1 ? clusterDrafts.findLast(({ number }) => number === undefined) : undefined;
+    return clusterDrafts.findLast(({ number }) => number === timeline) ?? derivedTimeline;
   };
-  for (const segment of segments) if (segment.timeline !== undefined) find(segment)?.segments.push(segment);
+  for (const segment of segments)
+    if (segment.timeline !== undefined) findDraft(segment)?.segments.push(segment);
   const branches: (Branch & Pick<TimelineDraft, 'number'>)[] = [];
   for (const draft of drafts) {
     const isRecorded =
@@ -115,8 +121,8 @@ export async function readSegmentsAfter(
 ): Promise<readonly SegmentOutline[]> {
   const { clusterId, timeline } = base.etcd;
   if (clusterId === undefined) return [];
-  const all = await readSegmentOutlines(cluster, new Date(base.time), signal);
-  const clusterTimelines = all.filter(({ etcdCluster }) => etcdCluster === clusterId);
+  const allSegments = await readSegmentOutlines(cluster, new Date(base.time), signal);
+  const clusterTimelines = allSegments.filter(({ etcdCluster }) => etcdCluster === clusterId);
   if (clusterTimelines.length === 0) return clusterTimelines;
   if (timeline !== undefined && clusterTimelines.every((segment) => segment.timeline !== undefined)) {
     const segments = clusterTimelines.filter((segment) => segment.timeline === timeline);
@@ -124,12 +130,12 @@ export async function readSegmentsAfter(
     if (branch?.segments.length === segments.length) return segments;
   }
   // The other snapshots decide which segments belong to this one, as they do in the catalog.
-  const others = (await listSnapshots([cluster])).snapshots
+  const otherSnapshots = (await listSnapshots([cluster])).snapshots
     .map(({ summary }) => summary)
     .filter(({ id }) => id !== base.id);
   const timelines = await readTimelines(
     cluster,
-    [...others, base].sort((a, b) => (a.id < b.id ? -1 : 1)),
+    [...otherSnapshots, base].sort((a, b) => (a.id < b.id ? -1 : 1)),
     signal,
   );
   return timelines.find(({ snapshots }) => snapshots.includes(base))!.segments;

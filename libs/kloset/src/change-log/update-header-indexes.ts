@@ -2,8 +2,8 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readPlainRecord } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { type IndexPeriod, periodOfIndex } from '../format/change-log-names.ts';
-import { isJoinedId, snapshotName, timeOfId } from '../format/object-names.ts';
+import { type IndexPeriod, parseIndexPeriod } from '../format/change-log-names.ts';
+import { isJoinedId, snapshotName, parseIdTime } from '../format/object-names.ts';
 import {
   containsPeriod,
   type HeaderIndex,
@@ -46,10 +46,11 @@ export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: 
   const earliestMs = nowMs - (nowMs % DAY_MS) - DAY_MS;
   const indexes = await listHeaderIndexes(cluster, earliestMs, signal);
   const indexedUntilMs = indexes
-    .map(({ id }) => periodOfIndex(id).untilMs)
+    .map(({ id }) => parseIndexPeriod(id).untilMs)
     .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), earliestMs);
-  const first = findEndedPeriod(indexedUntilMs, nowMs);
-  if (first !== undefined) await writeIndexes(cluster, indexes, first.fromMs, nowMs, 'indexes', signal);
+  const firstPeriod = findEndedPeriod(indexedUntilMs, nowMs);
+  if (firstPeriod !== undefined)
+    await writeIndexes(cluster, indexes, firstPeriod.fromMs, nowMs, 'indexes', signal);
 }
 
 /**
@@ -73,7 +74,7 @@ async function writeIndexes(
   let snapshots: readonly string[] | undefined;
   for (const [fromMs, periodObjects] of Map.groupBy(
     objects,
-    ({ id }) => findEndedPeriod(+timeOfId(id), nowMs)?.fromMs,
+    ({ id }) => findEndedPeriod(+parseIdTime(id), nowMs)?.fromMs,
   )) {
     if (
       fromMs === undefined ||
@@ -83,13 +84,13 @@ async function writeIndexes(
     const period = findEndedPeriod(fromMs, nowMs)!;
     snapshots ??= await listIds(cluster.store, snapshotName(cluster.id, ''), signal);
     const periodSnapshots = snapshots.filter(
-      (id) => fromMs <= +timeOfId(id) && +timeOfId(id) < period.untilMs,
+      (id) => fromMs <= +parseIdTime(id) && +parseIdTime(id) < period.untilMs,
     );
-    const inPeriod = indexes.filter(({ id }) => containsPeriod(period, periodOfIndex(id)));
+    const indexesInPeriod = indexes.filter(({ id }) => containsPeriod(period, parseIndexPeriod(id)));
     await writeIndexIfStale(
       cluster,
       { period, objects: periodObjects, snapshotIds: periodSnapshots },
-      inPeriod,
+      indexesInPeriod,
       source,
       signal,
     );
@@ -119,7 +120,7 @@ async function writeIndexIfStale(
   const [index] = indexes;
   const isUpToDate =
     indexes.length === 1 &&
-    selectCurrentIndexes(listed).every(({ id }) => containsPeriod(periodOfIndex(id), period)) &&
+    selectCurrentIndexes(listed).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
     collectedEntries.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
     collectedEntries.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;

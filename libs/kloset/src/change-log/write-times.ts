@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
-import { timeOfId } from '../format/object-names.ts';
+import { parseIdTime } from '../format/object-names.ts';
 import { type SegmentHeader } from './segment.ts';
 
 /** A revision had been written by this time, in milliseconds since 1970. The time is an upper bound. */
@@ -17,28 +17,28 @@ export function encodeWriteTimes(times: readonly WriteTime[], maxEntries = MAX_E
   const spanMs = (times.at(-1)?.[1] ?? 0) - (times[0]?.[1] ?? 0);
   const stepMs = times.length <= maxEntries ? 1 : Math.min(1000, Math.ceil((spanMs + 1) / maxEntries));
   const writer = new ByteWriter();
-  let previous: WriteTime = [0, 0];
+  let previousWrite: WriteTime = [0, 0];
   for (const entry of keepLastPerInterval(times, stepMs)) {
-    writer.varint(entry[0] - previous[0]).varint(entry[1] - previous[1]);
-    previous = entry;
+    writer.varint(entry[0] - previousWrite[0]).varint(entry[1] - previousWrite[1]);
+    previousWrite = entry;
   }
   return Buffer.from(writer.finish()).toString('base64');
 }
 
 /** Keeps the last entry of each interval of `stepMs`. */
 export function keepLastPerInterval(times: readonly WriteTime[], stepMs: number): readonly WriteTime[] {
-  const intervalIndex = (entry: WriteTime | undefined): number =>
+  const getIntervalIndex = (entry: WriteTime | undefined): number =>
     Math.floor((entry?.[1] ?? Infinity) / stepMs);
-  return times.filter((entry, index) => intervalIndex(entry) !== intervalIndex(times[index + 1]));
+  return times.filter((entry, index) => getIntervalIndex(entry) !== getIntervalIndex(times[index + 1]));
 }
 
 /** Returns the encoded write times of a segment. Version 0.1 recorded only seconds, so the end of the second is the bound. */
 export function readWriteTimes({ writeTimes, times }: Pick<SegmentHeader, 'writeTimes' | 'times'>): string {
   if (writeTimes !== undefined) return writeTimes;
-  let latest = 0;
-  const ascending = times.toSorted(([a], [b]) => a - b);
+  let latestTime = 0;
+  const sortedTimes = times.toSorted(([a], [b]) => a - b);
   return encodeWriteTimes(
-    ascending.map(([main, second]) => [main, (latest = Math.max(latest, second * 1000 + 999))]),
+    sortedTimes.map(([main, second]) => [main, (latestTime = Math.max(latestTime, second * 1000 + 999))]),
   );
 }
 
@@ -56,8 +56,10 @@ export function decodeWriteTimes(encoded: string, untilMs = Infinity): readonly 
 }
 
 /** When the follower received the last revision of a segment. A segment's id carries that time. */
-export function lastReceivedMs({ id, times }: Pick<SegmentHeader, 'id' | 'times'>): number {
-  const fromId = timeOfId(id).getTime();
-  const second = times.at(-1)?.[1];
-  return second === undefined || Math.floor(fromId / 1000) === second ? fromId : second * 1000 + 999;
+export function getLastReceivedMs({ id, times }: Pick<SegmentHeader, 'id' | 'times'>): number {
+  const fromId = parseIdTime(id).getTime();
+  const lastWriteSecond = times.at(-1)?.[1];
+  return lastWriteSecond === undefined || Math.floor(fromId / 1000) === lastWriteSecond
+    ? fromId
+    : lastWriteSecond * 1000 + 999;
 }

@@ -1,7 +1,7 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
 import { changeLogObjectName } from '../format/object-names.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { putSegment } from '../change-log/segment.ts';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
@@ -160,7 +160,7 @@ describe('a check of the change log', () => {
 
   it('ignores segments written with a revoked key, as a restore does', async () => {
     await follow(10, 12);
-    const ring = ownerRing(addEpoch(test.bundle, new Date(Date.now() - 3 * 3_600_000)));
+    const ring = createOwnerRing(addEpoch(test.bundle, new Date(Date.now() - 3 * 3_600_000)));
     cluster = { ...cluster, ring };
     await follow(9, 11);
     await follow(12, 14);

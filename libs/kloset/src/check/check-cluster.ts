@@ -80,8 +80,8 @@ export async function checkCluster(
   const now = options.now?.() ?? new Date();
   const isReported = options.report === true && cluster !== undefined && cluster.ring.role !== 'writer';
   // A check that writes no report must ignore earlier reports, or it would read the same share every time.
-  const last = isReported ? await readLastCheckReport(cluster, listing.markers.report) : undefined;
-  const share = chooseShareToRead(options.reads, now, last?.share);
+  const lastReport = isReported ? await readLastCheckReport(cluster, listing.markers.report) : undefined;
+  const share = chooseShareToRead(options.reads, now, lastReport?.share);
   const knownDamage: KnownDamage = {
     damaged: new Set(),
     replacements: new Map(),
@@ -105,7 +105,11 @@ export async function checkCluster(
     findings: new Map(),
     frozen: new Set(),
   };
-  const before = { done: { ...report.done }, left: { ...report.left }, snapshots: report.snapshots.length };
+  const initialCounts = {
+    done: { ...report.done },
+    left: { ...report.left },
+    snapshots: report.snapshots.length,
+  };
   await checkMetadataObjects(check, knownDamage);
   const snapshotExtents =
     cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
@@ -118,28 +122,28 @@ export async function checkCluster(
   const allProblems = await dropProblemsOfPrunedSnapshots(check, collectProblems(check));
   const knownLosses = new Set(allProblems.filter((problem) => isKnownLoss(check, problem)));
   const problems = allProblems.filter((problem) => !knownLosses.has(problem));
-  const incomplete = [...knownDamage.incomplete.keys()].filter((snapshot) =>
+  const incompleteSnapshots = [...knownDamage.incomplete.keys()].filter((snapshot) =>
     listing.snapshots.includes(snapshot),
   );
   report.problems.push(...problems);
   report.known.push(...knownLosses);
-  report.incomplete.push(...incomplete.map((snapshot) => ({ cluster: id, snapshot })));
+  report.incomplete.push(...incompleteSnapshots.map((snapshot) => ({ cluster: id, snapshot })));
   countOrphans(check);
   if (cluster === undefined) return;
   await writeDamageNotes(check, cluster, allProblems, knownDamage.damaged, corruptSegments);
   if (!isReported) return;
-  const checked: CheckedCluster = {
+  const checkedCluster: CheckedCluster = {
     problems,
-    snapshots: report.snapshots.length - before.snapshots,
-    incomplete: incomplete.length,
-    read: subtractAmounts(report.done, before.done),
-    frozen: subtractAmounts(report.left, before.left),
+    snapshots: report.snapshots.length - initialCounts.snapshots,
+    incomplete: incompleteSnapshots.length,
+    read: subtractAmounts(report.done, initialCounts.done),
+    frozen: subtractAmounts(report.left, initialCounts.left),
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
-    share: share.width === 0 ? undefined : addShareToReadProgress(share, now, last?.share),
+    share: share.width === 0 ? undefined : addShareToReadProgress(share, now, lastReport?.share),
   };
   try {
-    await putCheckReport(cluster, checked, last, listing, now);
+    await putCheckReport(cluster, checkedCluster, lastReport, listing, now);
   } catch (error) {
     if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;
     report.warnings.push(`the report of this check could not be written: ${error.message}`);
@@ -201,19 +205,19 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
         knownDamage.incomplete.set(each, new Set(parseLoss(marker)?.objects));
     });
   }
-  const place = cluster ?? { store: { storage: check.storage, id: '', created: '' }, id };
-  const { replaced } = listing.markers;
+  const clusterLocation = cluster ?? { store: { storage: check.storage, id: '', created: '' }, id };
+  const { replaced: replacedDigests } = listing.markers;
   const replacements =
     cluster !== undefined
-      ? await readReplacements(cluster, replaced)
-      : replaced.length > 0
-        ? await readUnverifiedReplacements(place, options.signal)
+      ? await readReplacements(cluster, replacedDigests)
+      : replacedDigests.length > 0
+        ? await readUnverifiedReplacements(clusterLocation, options.signal)
         : [];
   for (const [digest, replacement] of replacements) knownDamage.replacements.set(digest, replacement);
   for (const [snapshot, objects] of knownDamage.incomplete) {
-    const lost = await findStillLostChunks(place, replaced, [...objects]);
-    knownDamage.incomplete.set(snapshot, lost);
-    for (const digest of lost) knownDamage.lost.add(digest);
+    const lostChunks = await findStillLostChunks(clusterLocation, replacedDigests, [...objects]);
+    knownDamage.incomplete.set(snapshot, lostChunks);
+    for (const digest of lostChunks) knownDamage.lost.add(digest);
   }
   await checkRootCopies(check);
 }
@@ -324,11 +328,11 @@ function isKnownLoss({ incomplete }: ClusterCheck, { object, neededBy }: CheckPr
 }
 
 function countOrphans({ listing, needs, report, replacements }: ClusterCheck): void {
-  for (const [kind, listed] of [
+  for (const [kind, listedObjects] of [
     ['chunk', listing.chunks],
     ['table', listing.tables],
   ] as const) {
-    for (const [digest, size] of listed) {
+    for (const [digest, size] of listedObjects) {
       if (needs.get(kind, digest) !== undefined || findReplacement(replacements, kind, digest)) continue;
       report.orphans.count++;
       report.orphans.bytes += size;

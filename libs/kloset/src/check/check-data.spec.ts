@@ -1,7 +1,7 @@
 import { encodeRowsPayload } from '../format/rows-payload.ts';
 import { chunkName, snapshotName } from '../format/object-names.ts';
 import { encodeColumns } from '../format/row-index-table.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { checkStore } from './check-store.ts';
 import { buildRowColumns, encodeRawRows, sampleRows } from './testing/plain-rows.ts';
 import {
@@ -34,7 +34,7 @@ describe('a check of the data', () => {
     await put({ chunks: [sampleRows(62, 5)], kept: first });
     await put({ cluster: 'two', attachment: 'a file' });
     const bundle = addEpoch(test.bundle);
-    test = { ...test, bundle, ring: ownerRing(bundle) };
+    test = { ...test, bundle, ring: createOwnerRing(bundle) };
     await put({ chunks: [sampleRows(2, 65)] });
     expect(await check()).toMatchObject({ sound: true, problems: [], warnings: [], snapshots: 4 });
   });

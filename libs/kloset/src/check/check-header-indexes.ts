@@ -1,6 +1,6 @@
 import {
   digestIndexEntry,
-  fromIndexEntry,
+  decodeIndexEntry,
   openHeaderIndex,
   toIndexEntry,
 } from '../change-log/header-index.ts';
@@ -23,16 +23,16 @@ export async function checkHeaderIndexes(
 ): Promise<void> {
   const { cluster } = check;
   const names = new Map(indexes.map(({ id }) => [id, changeLogObjectName(check.id, id)]));
-  const verify = (id: string, bytes: Buffer): void => {
+  const verifyIndex = (id: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     tryDecrypt(check, () => {
       const index = openHeaderIndex(cluster, id, bytes);
       for (const entry of index.objects.values()) {
         const object = { id: entry.id, size: entry.size, modified: new Date(0) };
-        const claimed = digestIndexEntry(
-          toIndexEntry(object, entry.epoch, fromIndexEntry(index, entry, object)),
+        const claimedDigest = digestIndexEntry(
+          toIndexEntry(object, entry.epoch, decodeIndexEntry(index, entry, object)),
         );
-        if ((digests.get(`${entry.id} ${entry.size}`) ?? claimed) === claimed) continue;
+        if ((digests.get(`${entry.id} ${entry.size}`) ?? claimedDigest) === claimedDigest) continue;
         throw new KlosetStoreError(
           'object.malformed',
           `${names.get(id)!} differs from the header in ${changeLogObjectName(check.id, entry.id)}`,
@@ -40,5 +40,5 @@ export async function checkHeaderIndexes(
       }
     });
   };
-  await checkSmallObjects(check, 'KLI', names, verify, SEGMENT_BYTES.most);
+  await checkSmallObjects(check, 'KLI', names, verifyIndex, SEGMENT_BYTES.most);
 }

@@ -33,10 +33,12 @@ export async function checkDigests(
   order?: (a: string, b: string) => number,
   isDue = check.isDue,
 ): Promise<void> {
-  const { storage, options, report, listing, needs } = check;
-  const listed = kind === 'chunk' ? listing.chunks : listing.tables;
-  const unlisted = needs.all.filter((need) => need.kind === kind && !listed.has(need.digest));
-  const digests = [...listed.keys(), ...unlisted.map(({ digest }) => digest)].filter(
+  const { storage, options, report, listing, needs: neededObjects } = check;
+  const listedObjects = kind === 'chunk' ? listing.chunks : listing.tables;
+  const unlistedObjects = neededObjects.all.filter(
+    (need) => need.kind === kind && !listedObjects.has(need.digest),
+  );
+  const digests = [...listedObjects.keys(), ...unlistedObjects.map(({ digest }) => digest)].filter(
     // Skip the originals of replaced objects, which are known to be lost.
     (digest) => findReplacement(check.replacements, kind, digest) === undefined,
   );
@@ -44,32 +46,41 @@ export async function checkDigests(
 
   const readObject = (digest: string) =>
     catchFinding(async () => {
-      const name = objectName(check, kind, digest);
-      const size = listed.get(digest) ?? (await statSize(check, name));
-      const isAsNeeded = listed.has(digest) && size === (needs.get(kind, digest)?.size ?? size);
+      const name = getObjectName(check, kind, digest);
+      const size = listedObjects.get(digest) ?? (await statSize(check, name));
+      const isAsNeeded =
+        listedObjects.has(digest) && size === (neededObjects.get(kind, digest)?.size ?? size);
       if (isAsNeeded && !isDue(digest)) return { listed: size };
       const object = await readUnlessFrozen(() => digestObject(storage, name, size, options.signal));
-      if (object === FROZEN) return checkFrozenSize(name, size, needs.get(kind, digest)?.size);
+      if (object === FROZEN) return checkFrozenSize(name, size, neededObjects.get(kind, digest)?.size);
       report.read(object.size);
       return object;
     });
-  for await (const { item: digest, result: read } of mapInOrder(digests, READ_CONCURRENCY, readObject)) {
-    const name = objectName(check, kind, digest);
-    const need = needs.get(kind, digest);
-    if (!isFinding(read) && 'frozen' in read) {
+  for await (const { item: digest, result: readResult } of mapInOrder(
+    digests,
+    READ_CONCURRENCY,
+    readObject,
+  )) {
+    const name = getObjectName(check, kind, digest);
+    const neededObject = neededObjects.get(kind, digest);
+    if (!isFinding(readResult) && 'frozen' in readResult) {
       if (kind === 'table') report.warnings.push(TABLES_FROZEN);
-      countFrozen(check, name, read.frozen);
+      countFrozen(check, name, readResult.frozen);
       continue;
     }
-    if (!isFinding(read) && 'listed' in read) {
-      report.passed(read.listed);
+    if (!isFinding(readResult) && 'listed' in readResult) {
+      report.passed(readResult.listed);
       continue;
     }
-    const damage = isFinding(read) ? read.found : compareDigestAndSize(read, digest, need?.size);
+    const damage = isFinding(readResult)
+      ? readResult.found
+      : compareDigestAndSize(readResult, digest, neededObject?.size);
     // An unneeded object that is missing now was pruned after the listing.
-    if (damage?.problem === 'missing' && need === undefined) continue;
+    if (damage?.problem === 'missing' && neededObject === undefined) continue;
     const object =
-      damage === undefined ? read : await reportDamageAndFindOlderVersion(check, name, damage, need);
+      damage === undefined
+        ? readResult
+        : await reportDamageAndFindOlderVersion(check, name, damage, neededObject);
     if (object === undefined || isFinding(object)) continue;
     const result = await catchFinding(() =>
       readUnlessFrozen(async () => {
@@ -92,18 +103,18 @@ async function reportDamageAndFindOlderVersion(
   damage: Finding,
   need: NeededObject | undefined,
 ): Promise<DigestedObject | undefined> {
-  const finding = damage.problem === 'missing' ? missingFinding(name) : damage;
+  const finding = damage.problem === 'missing' ? buildMissingFinding(name) : damage;
   if (need === undefined) {
     addFinding(check, name, finding);
     return undefined;
   }
-  const older = await tryOlderVersions(check, name, finding, need.size, (bytes): DigestedObject => {
+  const olderVersion = await tryOlderVersions(check, name, finding, need.size, (bytes): DigestedObject => {
     requireDigest(bytes, need.digest, name);
     const head = Uint8Array.from(bytes.subarray(0, HEADER_BYTES));
     return { name, size: bytes.length, digest: need.digest, head, bytes };
   });
-  addFinding(check, name, older.found);
-  return older.result;
+  addFinding(check, name, olderVersion.found);
+  return olderVersion.result;
 }
 
 /**
@@ -116,11 +127,11 @@ async function statSize({ storage, options }: ClusterCheck, name: string): Promi
   return info?.size ?? 0;
 }
 
-function objectName({ id }: ClusterCheck, kind: Kind, digest: string): string {
+function getObjectName({ id }: ClusterCheck, kind: Kind, digest: string): string {
   return kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest);
 }
 
-function missingFinding(name: string): Finding {
+function buildMissingFinding(name: string): Finding {
   return { problem: 'missing', message: `${name} is missing from the store.` };
 }
 
@@ -255,13 +266,13 @@ export async function checkSmallObjects(
   maxBytes = MAX_SMALL_BYTES,
 ): Promise<void> {
   const { storage, report, options } = check;
-  const read = ([, name]: readonly [string, string]) =>
+  const readObjectBytes = ([, name]: readonly [string, string]) =>
     catchFinding(async () => {
       const bytes = await readSmallObject(storage, name, maxBytes, options.signal);
       report.read(bytes.length);
       return bytes;
     });
-  for await (const { item, result: bytes } of mapInOrder(names, READ_CONCURRENCY, read)) {
+  for await (const { item, result: bytes } of mapInOrder(names, READ_CONCURRENCY, readObjectBytes)) {
     const [id, name] = item;
     const verifyObject = (each: Buffer): void => {
       decodeHeader(magic, verifyChecksumTrailer(each, name), name);
@@ -275,7 +286,7 @@ export async function checkSmallObjects(
     if (!isFinding(result)) continue;
     // An object that is missing now was deleted after the listing.
     if (result.found.problem === 'missing' && !check.removed.has(name)) continue;
-    const { found } = await tryOlderVersions(check, name, result.found, maxBytes, verifyObject);
-    addFinding(check, name, found);
+    const { found: finding } = await tryOlderVersions(check, name, result.found, maxBytes, verifyObject);
+    addFinding(check, name, finding);
   }
 }

@@ -9,7 +9,7 @@ import {
   decryptTable,
   readPlainRecord,
 } from '../cluster/cluster-folder.ts';
-import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
+import { type ClusterCheck, getEffectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
 import { type DigestedObject } from './check-objects.ts';
 import { type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
@@ -37,7 +37,7 @@ export interface MapClaims {
 
 export function createChunkClaimIndex(): MapClaims {
   const claims = new Map<string, Map<string, Claim>>();
-  const refuted = new Set<string>();
+  const refutedClaims = new Set<string>();
   const kinds = new Map<string, ChunkKind>();
   const contradictions: { chunk: string; snapshot: string }[] = [];
 
@@ -61,11 +61,12 @@ export function createChunkClaimIndex(): MapClaims {
         recordChunkKind(digest, 'blocks', snapshot);
     },
     ofTable: (digest) => [...(claims.get(digest)?.values() ?? [])],
-    refute: (table, claim) => refuted.add(`${table} ${claimKey(claim)}`),
+    refute: (table, claim) => refutedClaims.add(`${table} ${claimKey(claim)}`),
     get isAnyRefuted() {
-      return refuted.size > 0;
+      return refutedClaims.size > 0;
     },
-    refutedIn: ({ rowChunks }) => rowChunks.find((chunk) => refuted.has(`${chunk.table} ${claimKey(chunk)}`)),
+    refutedIn: ({ rowChunks }) =>
+      rowChunks.find((chunk) => refutedClaims.has(`${chunk.table} ${claimKey(chunk)}`)),
     kindOf: (chunk) => kinds.get(chunk),
   };
 }
@@ -95,7 +96,7 @@ export function createTableChecker(
   cluster: Cluster,
   claims: MapClaims,
 ): { places: ChunkPlaces; checkTable: (table: DigestedObject) => Promise<void> } {
-  const places = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
+  const locationsByChunk = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
 
   const checkTable = async ({ name, digest, size, bytes }: DigestedObject): Promise<void> => {
     const tableBytes = bytes ?? (await getObject(cluster.store, name, Math.min(size, MAX_TABLE_BYTES)));
@@ -109,12 +110,15 @@ export function createTableChecker(
         continue;
       }
       const fingerprint = fingerprints[claim.section]!;
-      const knownPlaces = places.get(claim.digest) ?? [];
+      const knownPlaces = locationsByChunk.get(claim.digest) ?? [];
       if (knownPlaces.some((place) => place.fingerprint === fingerprint)) continue;
-      places.set(claim.digest, [...knownPlaces, { table: digest, section: claim.section, fingerprint }]);
+      locationsByChunk.set(claim.digest, [
+        ...knownPlaces,
+        { table: digest, section: claim.section, fingerprint },
+      ]);
     }
   };
-  return { places, checkTable };
+  return { places: locationsByChunk, checkTable };
 }
 
 /** @throws KlosetStoreError `object.malformed` if the columns are invalid */
@@ -147,12 +151,12 @@ function claimMatchesSection(claim: Claim, section: TableSection): boolean {
 
 /** Reports each table that disagrees with the first one about a chunk. Use it when the chunk is not read. */
 export function reportTableDisagreement(check: ClusterCheck, places: ChunkPlaces, chunk: string): void {
-  const [first, ...others] = places.get(chunk) ?? [];
-  for (const { table } of others) {
+  const [firstLocation, ...otherLocations] = places.get(chunk) ?? [];
+  for (const { table } of otherLocations) {
     const name = tableName(check.id, table);
     addFinding(check, name, {
       problem: 'inconsistent',
-      message: `${name} and ${tableName(check.id, first!.table)} disagree about the chunk ${chunk}.`,
+      message: `${name} and ${tableName(check.id, firstLocation!.table)} disagree about the chunk ${chunk}.`,
     });
   }
 }
@@ -175,7 +179,7 @@ export async function reportRecordsContradictingTables(
     const chunk = await catchFinding(async () => {
       const record = await readPlainRecord(cluster, snapshot);
       const map = tryDecrypt(check, () =>
-        effectiveMap(check, snapshot, decryptRecordMap(cluster, snapshot, record)),
+        getEffectiveMap(check, snapshot, decryptRecordMap(cluster, snapshot, record)),
       );
       return map && claims.refutedIn(map);
     });

@@ -10,7 +10,7 @@ import {
 } from '../cluster/cluster-folder.ts';
 import { SMALL_BYTES } from '../store/read-object.ts';
 import { applyReplacementsToMap, applyReplacementsToNeeds } from '../damage/replaced-object-markers.ts';
-import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
+import { type ClusterCheck, getEffectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
 import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
@@ -34,8 +34,8 @@ export async function checkRecords<Content>(
   open: (snapshot: string, record: PlainRecord) => Content,
   onRecord: (snapshot: string, record: PlainRecord, content: Content) => void,
 ): Promise<void> {
-  const { storage, id, listing, needs, options, report } = check;
-  const read = (snapshot: string, maxBytes: number) =>
+  const { storage, id, listing, needs: neededObjects, options, report } = check;
+  const readRecordBytes = (snapshot: string, maxBytes: number) =>
     catchFinding(async () => {
       const bytes = await readSmallObject(storage, snapshotName(id, snapshot), maxBytes, options.signal);
       report.read(bytes.length);
@@ -46,7 +46,7 @@ export async function checkRecords<Content>(
    * memory.
    */
   const readAhead = async (snapshot: string) => {
-    const bytes = await read(snapshot, SMALL_BYTES);
+    const bytes = await readRecordBytes(snapshot, SMALL_BYTES);
     return isFinding(bytes) && bytes.found.problem === 'rotten' ? undefined : bytes;
   };
   for await (const { item: snapshot, result: prefetchedRecord } of mapInOrder(
@@ -54,14 +54,17 @@ export async function checkRecords<Content>(
     READ_CONCURRENCY,
     readAhead,
   )) {
-    const bytes = prefetchedRecord ?? (await read(snapshot, MAX_RECORD_BYTES));
+    const bytes = prefetchedRecord ?? (await readRecordBytes(snapshot, MAX_RECORD_BYTES));
     const name = snapshotName(id, snapshot);
     // A record that is missing now was pruned after the listing.
     if (isFinding(bytes) && bytes.found.problem === 'missing' && !check.removed.has(name)) continue;
     report.snapshots.push(snapshot);
     const tryDecrypt = async (each: Buffer) => {
-      const plain = parseSnapshotRecord(each, name);
-      return { plain, content: (await catchFinding(() => open(snapshot, plain))) as Content | Found };
+      const parsedRecord = parseSnapshotRecord(each, name);
+      return {
+        plain: parsedRecord,
+        content: (await catchFinding(() => open(snapshot, parsedRecord))) as Content | Found,
+      };
     };
     let record = isFinding(bytes) ? bytes : await catchFinding(() => tryDecrypt(bytes));
     const fault = isFinding(bytes)
@@ -72,15 +75,15 @@ export async function checkRecords<Content>(
           ? record.content.found
           : undefined;
     if (fault !== undefined) {
-      const older = await tryOlderVersions(check, name, fault, MAX_RECORD_BYTES, (each) => {
-        const plain = parseSnapshotRecord(each, name);
-        return { plain, content: open(snapshot, plain) };
+      const olderVersion = await tryOlderVersions(check, name, fault, MAX_RECORD_BYTES, (each) => {
+        const parsedRecord = parseSnapshotRecord(each, name);
+        return { plain: parsedRecord, content: open(snapshot, parsedRecord) };
       });
-      addFinding(check, name, older.found);
-      record = older.result ?? record;
+      addFinding(check, name, olderVersion.found);
+      record = olderVersion.result ?? record;
     }
     if (isFinding(record)) continue;
-    for (const { kind, digest, size } of needs.add(
+    for (const { kind, digest, size } of neededObjects.add(
       snapshot,
       applyReplacementsToNeeds(record.plain.needs, check.replacements).needs,
     )) {
@@ -122,14 +125,14 @@ export function decryptSummaryAndEffectiveMap(
 ): RecordContent {
   return tryDecrypt(check, () => {
     const summary = decryptRecordSummary(cluster, snapshot, record);
-    const written = decryptRecordMap(cluster, snapshot, record);
-    const lost = check.incomplete.get(snapshot);
+    const writtenMap = decryptRecordMap(cluster, snapshot, record);
+    const loss = check.incomplete.get(snapshot);
     const isCompleteAgain =
-      lost !== undefined &&
-      measureLoss(summary, applyReplacementsToMap(written, check.replacements), lost) === undefined;
+      loss !== undefined &&
+      measureLoss(summary, applyReplacementsToMap(writtenMap, check.replacements), loss) === undefined;
     // The objects that its `incomplete` marker names have been restored.
     if (isCompleteAgain) check.incomplete.delete(snapshot);
-    return { summary, map: effectiveMap(check, snapshot, written) };
+    return { summary, map: getEffectiveMap(check, snapshot, writtenMap) };
   });
 }
 
@@ -165,10 +168,13 @@ function findContradictionInRecord(
   map: SnapshotMap,
   { needs }: PlainRecord,
 ): string | undefined {
-  const live = map.rowChunks.reduce((sum, chunk) => sum + countLiveRows(chunk), 0);
-  if (live !== rows.total) return `its map has ${live} live rows, but its summary counts ${rows.total}`;
-  const listed = new Set(needs.filter(({ kind }) => kind === 'chunk').map(({ digest }) => digest));
-  const unlisted = attachments.flatMap(({ chunks }) => chunks).find((digest) => !listed.has(digest));
-  if (unlisted === undefined) return undefined;
-  return `an attachment uses the chunk ${unlisted}, which is not in its list of needed objects`;
+  const liveRowCount = map.rowChunks.reduce((sum, chunk) => sum + countLiveRows(chunk), 0);
+  if (liveRowCount !== rows.total)
+    return `its map has ${liveRowCount} live rows, but its summary counts ${rows.total}`;
+  const listedDigests = new Set(needs.filter(({ kind }) => kind === 'chunk').map(({ digest }) => digest));
+  const unlistedDigest = attachments
+    .flatMap(({ chunks }) => chunks)
+    .find((digest) => !listedDigests.has(digest));
+  if (unlistedDigest === undefined) return undefined;
+  return `an attachment uses the chunk ${unlistedDigest}, which is not in its list of needed objects`;
 }

@@ -109,10 +109,10 @@ export async function readLastCheckReport(
 /** @returns undefined if the report is missing, invalid, or not a check report */
 export async function readCheckReport(cluster: Cluster, id: string): Promise<CheckReport | undefined> {
   try {
-    const parsed = schema.safeParse(await readMarker(cluster, 'report', id));
-    if (!parsed.success) return undefined;
-    const { share } = parsed.data;
-    return { ...parsed.data, id, allReadSince: share && findLastFullReadStart(share) };
+    const parseResult = schema.safeParse(await readMarker(cluster, 'report', id));
+    if (!parseResult.success) return undefined;
+    const { share } = parseResult.data;
+    return { ...parseResult.data, id, allReadSince: share && findLastFullReadStart(share) };
   } catch (error) {
     if (!isObjectError(error)) throw error;
     return undefined;
@@ -127,8 +127,9 @@ export async function putCheckReport(
   { markers }: Pick<ClusterListing, 'markers'>,
   now: Date,
 ): Promise<string> {
-  const listed = new Set(markers.report);
-  const earlier = before === undefined ? [] : [before.id, ...before.earlier.filter((id) => listed.has(id))];
+  const listedIds = new Set(markers.report);
+  const earlierIds =
+    before === undefined ? [] : [before.id, ...before.earlier.filter((id) => listedIds.has(id))];
   const fields: Omit<CheckReport, 'id' | 'time' | 'allReadSince'> = {
     type: 'check',
     sound: problems.length === 0,
@@ -139,12 +140,12 @@ export async function putCheckReport(
     ...checked,
     share: checked.share ?? before?.share,
     changeLog: checked.changeLog ?? before?.changeLog,
-    earlier: earlier.slice(0, MAX_KEPT),
+    earlier: earlierIds.slice(0, MAX_KEPT),
   };
   const id = await putReport(cluster, fields, now);
   try {
-    for (const old of earlier.slice(MAX_KEPT))
-      await cluster.store.storage.delete(markerName(cluster.id, 'report', old));
+    for (const oldReportId of earlierIds.slice(MAX_KEPT))
+      await cluster.store.storage.delete(markerName(cluster.id, 'report', oldReportId));
   } catch (error) {
     // A report that cannot be deleted takes only a few hundred bytes, so leave it.
     if (!isObjectError(error)) throw error;
@@ -182,8 +183,8 @@ export interface ReadProgress {
 }
 
 export function isInReadShare({ from, width }: Share, digest: string): boolean {
-  const place = Number.parseInt(digest.slice(0, 8), 16);
-  return (place - from + RING) % RING < width;
+  const ringPosition = Number.parseInt(digest.slice(0, 8), 16);
+  return (ringPosition - from + RING) % RING < width;
 }
 
 /**
@@ -194,10 +195,10 @@ export function isInReadShare({ from, width }: Share, digest: string): boolean {
  * day
  */
 export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress | undefined): Share {
-  const last = before?.runs[0];
-  const since = last === undefined ? DAY_MS : now.getTime() - Date.parse(last.time);
+  const lastRun = before?.runs[0];
+  const elapsedMs = lastRun === undefined ? DAY_MS : now.getTime() - Date.parse(lastRun.time);
   // If the last report's time is in the future or invalid, assume one day.
-  const gap = since >= 0 ? since : DAY_MS;
+  const gap = elapsedMs >= 0 ? elapsedMs : DAY_MS;
   const width = computeShareWidth(gap, allWithinMs);
   if (width === RING) return FULL_SHARE;
   if (before !== undefined) return { from: before.next, width };
@@ -219,16 +220,16 @@ export function addShareToReadProgress(
 ): ReadProgress {
   const run = { width: share.width, time: now.toISOString() };
   if (share.width === RING) return { next: before?.next ?? 0, runs: [run] };
-  const next = (share.from + share.width) % RING;
-  const goesOn = before?.next === share.from;
+  const nextPosition = (share.from + share.width) % RING;
+  const continuesLastRun = before?.next === share.from;
   const runs = [run];
   let width = run.width;
-  for (const each of goesOn ? before.runs : []) {
+  for (const earlierRun of continuesLastRun ? before.runs : []) {
     if (width >= RING) break;
-    runs.push(each);
-    width += each.width;
+    runs.push(earlierRun);
+    width += earlierRun.width;
   }
-  return { next, runs };
+  return { next: nextPosition, runs };
 }
 
 /** Returns the start of the last complete round, or undefined if no round is complete yet. */

@@ -1,7 +1,7 @@
 import { mapInOrder } from '@etcd-kloset/timing';
 import { KEYS_PREFIX, parseObjectName, rootCopyName, STORE_FILE } from '../format/object-names.ts';
 import { parseSignedObject } from '../objects/signed-object.ts';
-import { requireKeyFileMatchesDigest, epochOfKeyFile } from '../keys/key-file.ts';
+import { requireKeyFileMatchesDigest, parseKeyFileEpoch } from '../keys/key-file.ts';
 import { parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
 import {
   decodeRootCopy,
@@ -45,60 +45,66 @@ export async function checkRootFiles(
 ): Promise<RootFilesResult> {
   const { storage, report } = checked;
   const { signal } = checked.options;
-  const read = async (name: string): Promise<Buffer> => {
+  const readRootFile = async (name: string): Promise<Buffer> => {
     const bytes = await readSmallObject(storage, name, MAX_ROOT_BYTES, signal);
     report.read(bytes.length);
     return bytes;
   };
-  const decode = (bytes: Buffer): StoreFile => decodeStoreFile(bytes, storage.url);
-  const storeFile = await catchFinding(async () => decode(await read(STORE_FILE)));
+  const decodeStoreFileBytes = (bytes: Buffer): StoreFile => decodeStoreFile(bytes, storage.url);
+  const storeFile = await catchFinding(async () => decodeStoreFileBytes(await readRootFile(STORE_FILE)));
   const olderStoreFile = isFinding(storeFile)
-    ? await tryOlderVersions(checked, STORE_FILE, storeFile.found, MAX_ROOT_BYTES, decode)
+    ? await tryOlderVersions(checked, STORE_FILE, storeFile.found, MAX_ROOT_BYTES, decodeStoreFileBytes)
     : undefined;
   const damagedKeys: { name: string; problem: CheckProblem['problem']; message: string }[] = [];
   const recoveredKeys: CheckProblem[] = [];
   let intactKeys = 0;
-  const verify = (name: string, bytes: Buffer): void => {
+  const verifyRootFile = (name: string, bytes: Buffer): void => {
     if (parseObjectName(name).kind === 'epoch') parseSignedObject('KLM', bytes, name);
     else requireKeyFileMatchesDigest(name.slice(KEYS_PREFIX.length), bytes);
   };
-  const check = (name: string) =>
+  const checkRootFile = (name: string) =>
     catchFinding(async () => {
-      verify(name, await read(name));
+      verifyRootFile(name, await readRootFile(name));
     });
-  for await (const { item: name, result } of mapInOrder(names, READ_CONCURRENCY, check)) {
+  for await (const { item: name, result } of mapInOrder(names, READ_CONCURRENCY, checkRootFile)) {
     if (!isFinding(result)) {
       // A removal marker is not a usable key file.
       if (isOwnerKeyFile(name) && parseRemovalMarkerName(name.slice(KEYS_PREFIX.length)) === undefined)
         intactKeys++;
       continue;
     }
-    const { found } = await tryOlderVersions(checked, name, result.found, MAX_ROOT_BYTES, (bytes) => {
-      verify(name, bytes);
-    });
-    if (!isLost(found)) {
+    const { found: finding } = await tryOlderVersions(
+      checked,
+      name,
+      result.found,
+      MAX_ROOT_BYTES,
+      (bytes) => {
+        verifyRootFile(name, bytes);
+      },
+    );
+    if (!isLost(finding)) {
       if (isOwnerKeyFile(name)) intactKeys++;
       recoveredKeys.push({
         object: name,
-        kind: rootFileKind(name),
+        kind: getRootFileKind(name),
         cluster: undefined,
-        ...found,
+        ...finding,
         neededBy: [],
       });
-    } else if (found.problem !== 'missing') damagedKeys.push({ name, ...found });
+    } else if (finding.problem !== 'missing') damagedKeys.push({ name, ...finding });
   }
   return {
     storeFile: isFinding(storeFile) ? olderStoreFile?.result : storeFile,
     problems: (all) => [
-      ...(olderStoreFile === undefined ? [] : [storeFileProblem(olderStoreFile.found, all)]),
+      ...(olderStoreFile === undefined ? [] : [buildStoreFileProblem(olderStoreFile.found, all)]),
       ...recoveredKeys,
-      ...damagedKeys.map((damaged) => keyFileProblem(damaged, intactKeys, all)),
-      ...(intactKeys + damagedKeys.length === 0 ? [noKeyFileProblem(all)] : []),
+      ...damagedKeys.map((damaged) => buildKeyFileProblem(damaged, intactKeys, all)),
+      ...(intactKeys + damagedKeys.length === 0 ? [buildNoKeyFileProblem(all)] : []),
     ],
   };
 }
 
-const rootFileKind = (name: string): 'key' | 'epoch' =>
+const getRootFileKind = (name: string): 'key' | 'epoch' =>
   parseObjectName(name).kind === 'epoch' ? 'epoch' : 'key';
 
 /**
@@ -106,14 +112,14 @@ const rootFileKind = (name: string): 'key' | 'epoch' =>
  * own.
  */
 function isOwnerKeyFile(name: string): boolean {
-  return rootFileKind(name) === 'key' && epochOfKeyFile(name.slice(KEYS_PREFIX.length)) === undefined;
+  return getRootFileKind(name) === 'key' && parseKeyFileEpoch(name.slice(KEYS_PREFIX.length)) === undefined;
 }
 
-function storeFileProblem(
+function buildStoreFileProblem(
   { problem, message }: Pick<CheckProblem, 'problem' | 'message'>,
   neededBy: readonly string[],
 ): CheckProblem {
-  const meaning =
+  const consequence =
     problem === 'newer-format'
       ? 'This version cannot check its content.'
       : problem === 'overwritten' || problem === 'deleted'
@@ -124,48 +130,49 @@ function storeFileProblem(
     kind: 'store',
     cluster: undefined,
     problem,
-    message: `${endSentence(message)} ${meaning}`,
+    message: `${endSentence(message)} ${consequence}`,
     neededBy,
   };
 }
 
-function keyFileProblem(
+function buildKeyFileProblem(
   { name, problem, message }: Pick<CheckProblem, 'problem' | 'message'> & { name: string },
   intactKeys: number,
   all: readonly string[],
 ): CheckProblem {
   if (!isOwnerKeyFile(name)) {
-    const epoch = epochOfKeyFile(name.slice(KEYS_PREFIX.length));
-    const meaning =
+    const epoch = parseKeyFileEpoch(name.slice(KEYS_PREFIX.length));
+    const epochConsequence =
       epoch === undefined
         ? 'No snapshot needs it: the next `etcd-kloset keys rotate` writes it again.'
         : `Without it, owners with an older key file cannot read backups of epoch ${epoch}. Restore a copy, or ask an owner who still has access to add them again.`;
-    const kind = rootFileKind(name);
+    const kind = getRootFileKind(name);
     return {
       object: name,
       kind,
       cluster: undefined,
       problem,
-      message: `${endSentence(message)} ${meaning}`,
+      message: `${endSentence(message)} ${epochConsequence}`,
       neededBy: [],
     };
   }
-  const others = intactKeys === 1 ? 'the other key file' : `any of the other ${intactKeys} key files`;
-  const meaning =
+  const otherKeysPhrase =
+    intactKeys === 1 ? 'the other key file' : `any of the other ${intactKeys} key files`;
+  const consequence =
     intactKeys > 0
-      ? `Its owner cannot open the store with it; ${others} still opens the store.`
+      ? `Its owner cannot open the store with it; ${otherKeysPhrase} still opens the store.`
       : 'No other key file is intact: without a copy of one, nothing in this store can be restored.';
   return {
     object: name,
     kind: 'key',
     cluster: undefined,
     problem,
-    message: `${endSentence(message)} ${meaning}`,
+    message: `${endSentence(message)} ${consequence}`,
     neededBy: intactKeys > 0 ? [] : all,
   };
 }
 
-function noKeyFileProblem(neededBy: readonly string[]): CheckProblem {
+function buildNoKeyFileProblem(neededBy: readonly string[]): CheckProblem {
   return {
     object: KEYS_PREFIX,
     kind: 'key',
@@ -186,19 +193,19 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
   const oldestFirst = [...listing.roots]
     .sort(([, a], [, b]) => +a - +b)
     .map(([each]) => rootCopyName(id, each));
-  const read = (name: string) =>
+  const readCopy = (name: string) =>
     catchFinding(async () => {
       const bytes = await readSmallObject(storage, name, MAX_ROOT_COPY_BYTES, options.signal);
       report.read(bytes.length);
       return decodeRootCopy(bytes, name);
     });
-  let newest: RootFilesCopy | undefined;
-  for await (const { item: name, result } of mapInOrder(oldestFirst, READ_CONCURRENCY, read)) {
-    if (!isFinding(result)) newest = result;
+  let newestCopy: RootFilesCopy | undefined;
+  for await (const { item: name, result } of mapInOrder(oldestFirst, READ_CONCURRENCY, readCopy)) {
+    if (!isFinding(result)) newestCopy = result;
     // A copy that is missing now was pruned after the listing.
     else if (result.found.problem !== 'missing') addFinding(check, name, result.found);
   }
-  if (newest !== undefined) report.copies.push(newest);
+  if (newestCopy !== undefined) report.copies.push(newestCopy);
 }
 
 /**
@@ -214,30 +221,31 @@ export async function reviseProblemsWithRootCopies(
   store: string | undefined,
   foundProblems: readonly CheckProblem[],
 ): Promise<CheckProblem[]> {
-  const all = checked.report.copies;
-  const ids = new Set(all.map(({ storeFile }) => storeFile.store));
+  const allCopies = checked.report.copies;
+  const ids = new Set(allCopies.map(({ storeFile }) => storeFile.store));
   const expectedId = store ?? (ids.size === 1 ? [...ids][0] : undefined);
-  const copies = all.filter(({ storeFile }) => storeFile.store === expectedId);
+  const copies = allCopies.filter(({ storeFile }) => storeFile.store === expectedId);
   warnAboutRemovedKeyFiles(keyFiles, checked.report.warnings);
-  const damaged = new Set(
+  const damagedNames = new Set(
     foundProblems
       .filter((each) => isLost(each) && each.problem !== 'newer-format')
       .map(({ object }) => object),
   );
-  const intactNames = new Set([...keyFiles, ...announcements].filter((name) => !damaged.has(name)));
-  const lost = new Map<string, Uint8Array>(findLostRootFiles(copies, intactNames));
+  const intactNames = new Set([...keyFiles, ...announcements].filter((name) => !damagedNames.has(name)));
+  const lostFiles = new Map<string, Uint8Array>(findLostRootFiles(copies, intactNames));
   const [copy] = copies;
-  if (damaged.has(STORE_FILE) && copy !== undefined) lost.set(STORE_FILE, encodeStoreFile(copy.storeFile));
-  if (lost.size === 0) return [...foundProblems];
-  const problems = foundProblems.filter(({ object }) => !lost.has(object) && object !== KEYS_PREFIX);
-  for (const [object, bytes] of lost) {
-    const before = foundProblems.find((problem) => problem.object === object);
-    const exists = before !== undefined && before.problem !== 'missing';
-    const done =
-      checked.options.putBack === true && !exists
+  if (damagedNames.has(STORE_FILE) && copy !== undefined)
+    lostFiles.set(STORE_FILE, encodeStoreFile(copy.storeFile));
+  if (lostFiles.size === 0) return [...foundProblems];
+  const problems = foundProblems.filter(({ object }) => !lostFiles.has(object) && object !== KEYS_PREFIX);
+  for (const [object, bytes] of lostFiles) {
+    const existingProblem = foundProblems.find((problem) => problem.object === object);
+    const objectExists = existingProblem !== undefined && existingProblem.problem !== 'missing';
+    const restoreOutcome =
+      checked.options.putBack === true && !objectExists
         ? await restoreDeletedObject(checked.storage, object, Buffer.from(bytes), checked.report)
         : undefined;
-    const advice = exists
+    const advice = objectExists
       ? 'Delete it with your storage provider’s tools, and it will be restored from the copy.'
       : 'Backups restore it within a week; a check with --undelete restores it now.';
     problems.push({
@@ -245,7 +253,7 @@ export async function reviseProblemsWithRootCopies(
       kind: parseObjectName(object).kind as CheckProblem['kind'],
       cluster: undefined,
       problem: 'copied',
-      message: `${object} is ${exists ? 'damaged' : 'missing'}; the store has an intact copy of it, which is used. ${done ?? advice}`,
+      message: `${object} is ${objectExists ? 'damaged' : 'missing'}; the store has an intact copy of it, which is used. ${restoreOutcome ?? advice}`,
       neededBy: [],
     });
   }

@@ -20,7 +20,7 @@ import { chunkName, snapshotName, tableName } from '../format/object-names.ts';
 import { countLiveRows, type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, type LoadTable, createTableLoader } from '../rows/live-rows.ts';
 import { type Cluster, readChunk, readSnapshot } from '../cluster/cluster-folder.ts';
-import { type ClusterCheck, effectiveMap, addFinding } from './cluster-check-state.ts';
+import { type ClusterCheck, getEffectiveMap, addFinding } from './cluster-check-state.ts';
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';
 import { catchFinding, isFinding, isLost } from './findings.ts';
 import { BLOCK_SIZE, decodeBlocksPayload, type PlainBlock } from '../format/bucket-and-block-payloads.ts';
@@ -38,29 +38,31 @@ export async function checkSnapshots(
   data: ChunkVerifier,
   temporaryFolder: string,
 ): Promise<void> {
-  const { id, findings, frozen, needs, listing, options, report } = check;
+  const { id, findings, frozen, needs: neededObjects, listing, options, report } = check;
   const openBlocks: OpenBlocks = async (digest) =>
-    decodeBlocks(data.open(digest, await readChunk(cluster, digest, needs.get('chunk', digest)?.size)));
+    decodeBlocks(
+      data.open(digest, await readChunk(cluster, digest, neededObjects.get('chunk', digest)?.size)),
+    );
   /** Attachments that are already verified. Many snapshots share the same ones. */
   const verified = new Set<string>();
-  const objectName = ({ kind, digest }: NeededObject): string =>
+  const getObjectName = ({ kind, digest }: NeededObject): string =>
     kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest);
-  const isDamaged = (object: NeededObject): boolean => isLost(findings.get(objectName(object)));
-  const isFrozen = (object: NeededObject): boolean => frozen.has(objectName(object));
+  const isDamaged = (object: NeededObject): boolean => isLost(findings.get(getObjectName(object)));
+  const isFrozen = (object: NeededObject): boolean => frozen.has(getObjectName(object));
 
   for (const snapshot of listing.snapshots) {
     options.signal?.throwIfAborted();
     const name = snapshotName(id, snapshot);
     // The hashes of an incomplete snapshot cannot match.
     if (check.incomplete.has(snapshot)) continue;
-    if (isLost(findings.get(name)) || needs.needsAny(snapshot, isDamaged)) continue;
-    if (needs.needsAny(snapshot, isFrozen)) {
+    if (isLost(findings.get(name)) || neededObjects.needsAny(snapshot, isDamaged)) continue;
+    if (neededObjects.needsAny(snapshot, isFrozen)) {
       report.left.snapshots++;
       continue;
     }
     const faults = await catchFinding(async () => {
-      const { summary, map: written } = await readSnapshot(cluster, snapshot);
-      const map = effectiveMap(check, snapshot, written);
+      const { summary, map: writtenMap } = await readSnapshot(cluster, snapshot);
+      const map = getEffectiveMap(check, snapshot, writtenMap);
       const loadTable = createTableLoader(cluster, map.tables);
       const discrepancies =
         summary.encoding === 'rows'
@@ -125,10 +127,11 @@ async function verifyAttachment(
 ): Promise<string[]> {
   const digest = createHash('sha256');
   let bytesRead = 0;
-  let next = 0;
+  let nextIndex = 0;
   for (const chunk of chunks) {
     for (const { number, bytes } of await openBlocks(chunk)) {
-      if (number !== next++) return [`the blocks of its attachment ${JSON.stringify(name)} are out of order`];
+      if (number !== nextIndex++)
+        return [`the blocks of its attachment ${JSON.stringify(name)} are out of order`];
       digest.update(bytes);
       bytesRead += bytes.length;
     }
@@ -165,10 +168,10 @@ async function verifyHashes(
     const bytes = await gatherRows(map, data, loadTable, log);
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
-    const others = map.bucketChunks.flatMap(({ digest }) => data.buckets.get(digest) ?? []);
+    const otherBuckets = map.bucketChunks.flatMap(({ digest }) => data.buckets.get(digest) ?? []);
     return [
-      ...findBucketMismatches(summary, others, { rows: rows.count, bytes }),
-      ...findStatusHashMismatches(summary, others, rows),
+      ...findBucketMismatches(summary, otherBuckets, { rows: rows.count, bytes }),
+      ...findStatusHashMismatches(summary, otherBuckets, rows),
       ...findHashKvMismatches(summary, rows),
     ];
   } finally {
@@ -196,14 +199,14 @@ async function gatherRows(
       const chunk = block.chunk[i]!;
       const chunkHashes = hashes.ready(chunk) ?? (await hashes.load(chunk));
       const { batch, index } = log.append();
-      const u = index * ROW_U32;
+      const u32Offset = index * ROW_U32;
       batch.f64[index * ROW_F64 + MAIN] = block.main[i]!;
-      batch.u32[u + SUB] = block.sub[i]!;
-      batch.u32[u + LENGTH] = block.length[i]!;
-      batch.u32[u + CRC] = block.crc[i]!;
-      batch.u32[u + FLAGS] = block.tombstone[i]!;
-      batch.u32[u + KEY_LOW] = chunkHashes[block.index[i]! * 2]!;
-      batch.u32[u + KEY_HIGH] = chunkHashes[block.index[i]! * 2 + 1]!;
+      batch.u32[u32Offset + SUB] = block.sub[i]!;
+      batch.u32[u32Offset + LENGTH] = block.length[i]!;
+      batch.u32[u32Offset + CRC] = block.crc[i]!;
+      batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
+      batch.u32[u32Offset + KEY_LOW] = chunkHashes[block.index[i]! * 2]!;
+      batch.u32[u32Offset + KEY_HIGH] = chunkHashes[block.index[i]! * 2 + 1]!;
       bytes += block.length[i]!;
       hashes.taken(chunk);
     }
@@ -221,11 +224,11 @@ function findBucketMismatches(
   );
   const sequence = buckets.find(({ name }) => name === KEY_BUCKET)?.sequence ?? '0';
   countsByBucket.set(KEY_BUCKET, `${key.rows} ${key.bytes} ${sequence}`);
-  const recorded = new Map(
+  const recordedBuckets = new Map(
     buckets.map(({ name, rows, bytes, sequence: s }) => [name, `${rows} ${bytes} ${s}`]),
   );
-  return [...new Set([...countsByBucket.keys(), ...recorded.keys()])]
-    .filter((name) => countsByBucket.get(name) !== recorded.get(name))
+  return [...new Set([...countsByBucket.keys(), ...recordedBuckets.keys()])]
+    .filter((name) => countsByBucket.get(name) !== recordedBuckets.get(name))
     .map((name) => `its bucket ${JSON.stringify(name)} does not have the rows and bytes that were recorded`);
 }
 
@@ -235,11 +238,11 @@ function findStatusHashMismatches(
   rows: RowSequence,
 ): string[] {
   const status = new StatusHash();
-  const all = [
+  const allBuckets = [
     ...others.map((facts) => ({ name: Buffer.from(facts.name), facts })),
     { name: Buffer.from(KEY_BUCKET), facts: undefined },
   ].sort((a, b) => a.name.compare(b.name));
-  for (const { name, facts } of all) {
+  for (const { name, facts } of allBuckets) {
     status.addBucket(name);
     if (facts === undefined) status.addRows(rows);
     else status.addRowByCrc(facts.crc, facts.bytes);
@@ -286,17 +289,17 @@ function createChunkCache<T>(
   chunks: readonly RowChunk[],
   load: (digest: string) => Promise<T> | T,
 ): ChunkCache<T> {
-  const left = Uint32Array.from(chunks, countLiveRows);
+  const remainingRowCounts = Uint32Array.from(chunks, countLiveRows);
   const loadedChunks = new Map<number, T>();
   return {
     ready: (chunk) => loadedChunks.get(chunk),
     async load(chunk) {
-      const loaded = await load(chunks[chunk]!.digest);
-      loadedChunks.set(chunk, loaded);
-      return loaded;
+      const loadedChunk = await load(chunks[chunk]!.digest);
+      loadedChunks.set(chunk, loadedChunk);
+      return loadedChunk;
     },
     taken(chunk) {
-      if (--left[chunk]! === 0) loadedChunks.delete(chunk);
+      if (--remainingRowCounts[chunk]! === 0) loadedChunks.delete(chunk);
     },
   };
 }

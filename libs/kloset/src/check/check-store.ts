@@ -46,8 +46,8 @@ export async function checkStore(
   if (!survey.hasStoreFile && survey.clusters.length === 0) throw notAStoreError(storage, survey);
 
   const report = createCheckTracker(survey.bytes, progress);
-  const checked = { storage, options, report };
-  const roots = await checkRootFiles(checked, [...survey.keyFiles, ...survey.announcements]);
+  const checkContext = { storage, options, report };
+  const roots = await checkRootFiles(checkContext, [...survey.keyFiles, ...survey.announcements]);
   if (ring !== undefined && roots.storeFile !== undefined && roots.storeFile.store !== ring.store) {
     throw new KlosetStoreError(
       'key.wrong-store',
@@ -56,7 +56,7 @@ export async function checkStore(
     );
   }
   for (const id of survey.clusters) {
-    const opened =
+    const openedCluster =
       ring === undefined || (ring.clusterOnly !== undefined && ring.clusterOnly.id !== id)
         ? undefined
         : {
@@ -69,11 +69,11 @@ export async function checkStore(
             ring,
             id,
           };
-    await checkCluster(storage, id, opened, options, report, survey);
+    await checkCluster(storage, id, openedCluster, options, report, survey);
   }
   warnAboutUnknownNames(survey, report.warnings);
   const rootResult = await reviseProblemsWithRootCopies(
-    checked,
+    checkContext,
     survey,
     ring?.store ?? roots.storeFile?.store,
     roots.problems([...report.snapshots].sort()),
@@ -130,8 +130,8 @@ export async function resolveClusterFolder(
       : ring.clusterIdOf(await resolveClusterName({ storage }, ring, cluster));
   if (folders.includes(id)) return id;
   // A versioned bucket does not list a folder whose objects were all deleted.
-  const deleted = ring && (await storage.versions?.removed?.(clusterPrefix(id)));
-  if (deleted !== undefined && deleted.length > 0) return id;
+  const deletedObjects = ring && (await storage.versions?.removed?.(clusterPrefix(id)));
+  if (deletedObjects !== undefined && deletedObjects.length > 0) return id;
   if (ring !== undefined)
     throw await noSuchClusterError({ storage, id: ring.store, created: '' }, ring, cluster);
   throw new KlosetStoreError(

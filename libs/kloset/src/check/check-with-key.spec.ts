@@ -1,7 +1,7 @@
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
 import { snapshotName, tableName } from '../format/object-names.ts';
-import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import {
   createCredentialRing,
   issueMaintenanceCredential,
@@ -194,7 +194,7 @@ describe('a check with a key', () => {
   it('checks what an outdated credential can decrypt, and warns about the rest', async () => {
     const old = createCredentialRing(issueWriterCredential(test.bundle));
     const bundle = addEpoch(test.bundle);
-    const rotated = { ...test, bundle, ring: ownerRing(bundle) };
+    const rotated = { ...test, bundle, ring: createOwnerRing(bundle) };
     await putSnapshot(rotated, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1) });
     const result = await checkStore(test, { ring: old });
     expect(result).toMatchObject({ sound: true, problems: [] });
@@ -204,7 +204,7 @@ describe('a check with a key', () => {
 
   it('finds snapshots written with retired keys, and damaged epoch files', async () => {
     const rotated = await rotateKeys(test.store, test.bundle);
-    const ring = ownerRing(rotated);
+    const ring = createOwnerRing(rotated);
     const wrong = (objects: readonly { object: string; problem: string }[]) =>
       objects.map(({ object, problem }) => [object.replace(/^(keys.epoch-2).*/, '$1'), problem]);
     expect(await checkStore(test, { ring })).toMatchObject({ problems: [], warnings: [] });
@@ -212,7 +212,7 @@ describe('a check with a key', () => {
     const epochs = rotated.epochs.map((each, at) =>
       at === 0 ? each : { ...each, created: HOUR(2).toISOString() },
     );
-    const earlier = ownerRing({ ...rotated, epochs });
+    const earlier = createOwnerRing({ ...rotated, epochs });
     const thief = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 3)], time: HOUR(9) });
     const found = await checkStore(test, { ring: earlier });
     expect(wrong(found.problems)).toEqual([[record(thief), 'ended-keys']]);
@@ -230,7 +230,7 @@ describe('a check with a key', () => {
   });
 
   it('rejects the key of another store', async () => {
-    const ring = ownerRing(createMasterBundle());
+    const ring = createOwnerRing(createMasterBundle());
     await expect(checkStore(test, { ring })).rejects.toMatchObject({ code: 'key.wrong-store' });
   });
 

@@ -58,19 +58,19 @@ export function tryDecrypt<T>({ cluster, report }: ClusterCheck, open: () => T):
 
 /** Turns the findings into problems, each with the snapshots that it affects. */
 export function collectProblems(check: ClusterCheck): CheckProblem[] {
-  const { findings, needs, id } = check;
-  const damaged = new Map(
+  const { findings, needs: neededObjects, id } = check;
+  const damagedObjects = new Map(
     [...findings].map(([object, finding]) => [object, { found: finding, ...parseObjectName(object) }]),
   );
-  const byDigest = new Map(
-    [...damaged.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
+  const findingsByDigest = new Map(
+    [...damagedObjects.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
   );
   const users = new Map(
-    [...needs.neededBy(({ kind, digest }) => byDigest.has(`${kind} ${digest}`))].map(
+    [...neededObjects.neededBy(({ kind, digest }) => findingsByDigest.has(`${kind} ${digest}`))].map(
       ([{ kind, digest }, snapshots]) => [`${kind} ${digest}`, snapshots],
     ),
   );
-  return [...damaged].flatMap(([object, { found, kind, id: name }]) => {
+  return [...damagedObjects].flatMap(([object, { found, kind, id: name }]) => {
     // An unknown kind of note from a newer version is only a warning, because no snapshot needs it.
     if (kind === 'note' && found.problem === 'newer-format') {
       check.report.warnings.push(`${found.message}: it was skipped`);
@@ -87,12 +87,12 @@ export function collectProblems(check: ClusterCheck): CheckProblem[] {
 }
 
 /** Returns a snapshot's map with replacements applied and known lost chunks removed. */
-export function effectiveMap(
+export function getEffectiveMap(
   { replacements, incomplete }: Pick<ClusterCheck, 'replacements' | 'incomplete'>,
   snapshot: string,
   map: SnapshotMap,
 ): SnapshotMap {
-  const lost = incomplete.get(snapshot);
+  const loss = incomplete.get(snapshot);
   const repairedMap = applyReplacementsToMap(map, replacements);
-  return lost === undefined ? repairedMap : withoutChunks(repairedMap, lost);
+  return loss === undefined ? repairedMap : withoutChunks(repairedMap, loss);
 }

@@ -108,9 +108,9 @@ export function createCheckTracker(
   expected: number,
   progress: ((done: CheckProgress) => void) | undefined,
 ): Report {
-  const left = { objects: 0, bytes: 0, snapshots: 0 };
-  const listed = { objects: 0, bytes: 0 };
-  const done = { objects: 0, bytes: 0, expected };
+  const remainingTotals = { objects: 0, bytes: 0, snapshots: 0 };
+  const listedTotals = { objects: 0, bytes: 0 };
+  const totals = { objects: 0, bytes: 0, expected };
   return {
     problems: [],
     warnings: [],
@@ -119,26 +119,26 @@ export function createCheckTracker(
     snapshots: [],
     copies: [],
     orphans: { count: 0, bytes: 0 },
-    done,
-    left,
+    done: totals,
+    left: remainingTotals,
     known: [],
     incomplete: [],
     gaps: [],
-    listed,
+    listed: listedTotals,
     passed(bytes) {
-      listed.objects++;
-      listed.bytes += bytes;
-      done.expected -= bytes;
+      listedTotals.objects++;
+      listedTotals.bytes += bytes;
+      totals.expected -= bytes;
     },
     frozen(bytes) {
-      left.objects++;
-      left.bytes += bytes;
-      done.expected -= bytes;
+      remainingTotals.objects++;
+      remainingTotals.bytes += bytes;
+      totals.expected -= bytes;
     },
     read(bytes) {
-      done.objects++;
-      done.bytes += bytes;
-      progress?.({ ...done });
+      totals.objects++;
+      totals.bytes += bytes;
+      progress?.({ ...totals });
     },
   };
 }
@@ -172,7 +172,7 @@ export async function tryOlderVersions<T>(
   verify: Verify<T>,
 ): Promise<RevisedFinding<T>> {
   let bytes: Buffer | undefined;
-  const intact = await findIntactVersion(
+  const intactVersion = await findIntactVersion(
     storage,
     name,
     (each) => {
@@ -181,35 +181,35 @@ export async function tryOlderVersions<T>(
     },
     { maxBytes, signal: options.signal },
   );
-  if (intact === undefined) return { found: originalFinding, result: undefined };
-  if (!('result' in intact)) {
-    const message = [originalFinding.message, describeColdVersion(intact), intact.advice ?? '']
+  if (intactVersion === undefined) return { found: originalFinding, result: undefined };
+  if (!('result' in intactVersion)) {
+    const message = [originalFinding.message, describeColdVersion(intactVersion), intactVersion.advice ?? '']
       .join(' ')
       .trimEnd();
     return { found: { ...originalFinding, message }, result: undefined };
   }
-  const version = `version ${intact.version} of ${intact.modified.toISOString()} is intact`;
+  const version = `version ${intactVersion.version} of ${intactVersion.modified.toISOString()} is intact`;
   if (originalFinding.problem !== 'missing') {
     return {
-      result: intact.result,
+      result: intactVersion.result,
       found: {
         problem: 'overwritten',
         message: `${name} was overwritten; its older ${version}, and restores use it. To fix this, delete the newer versions by their ids with your storage provider's tools, which needs permission to delete versions.`,
       },
     };
   }
-  const done =
+  const restoreOutcome =
     options.putBack === true ? await restoreDeletedObject(storage, name, bytes!, report) : undefined;
   // Restores find the change log by listing it, and a listing omits deleted objects.
   const effectOnRestores = name.startsWith(CHANGE_LOG_PREFIX)
     ? 'but restores do not find it'
     : 'and restores use it';
   return {
-    result: intact.result,
+    result: intactVersion.result,
     found: {
       problem: 'deleted',
       message: `${name} was deleted; its older ${version}, ${effectOnRestores}. ${
-        done ?? 'To fix this, run check with --undelete, or remove the delete marker.'
+        restoreOutcome ?? 'To fix this, run check with --undelete, or remove the delete marker.'
       }`,
     },
   };

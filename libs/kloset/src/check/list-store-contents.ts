@@ -53,55 +53,55 @@ export async function listStoreContents(
   const changeLogObjects: (ListedSegment & ParsedName)[] = [];
   let names = 0;
   const keyFiles: string[] = [];
-  const unknown: string[] = [];
+  const unknownNames: string[] = [];
   const announcements: string[] = [];
   let count = 0;
   let bytes = 0;
   let hasStoreFile = false;
   for await (const object of listObjects(storage, cluster, signal)) {
     const { name, size } = object;
-    const parsed = parseObjectName(name);
-    if (parsed.kind === 'unknown') {
-      if (++count <= MAX_UNKNOWN) unknown.push(name);
+    const parsedName = parseObjectName(name);
+    if (parsedName.kind === 'unknown') {
+      if (++count <= MAX_UNKNOWN) unknownNames.push(name);
       continue;
     }
     bytes += size;
-    if (parsed.kind === 'monitoring' || parsed.kind === 'probe') continue;
-    if (parsed.kind === 'store') hasStoreFile = true;
-    else if (parsed.kind === 'key') keyFiles.push(name);
-    else if (parsed.cluster === '') announcements.push(name);
+    if (parsedName.kind === 'monitoring' || parsedName.kind === 'probe') continue;
+    if (parsedName.kind === 'store') hasStoreFile = true;
+    else if (parsedName.kind === 'key') keyFiles.push(name);
+    else if (parsedName.cluster === '') announcements.push(name);
     else {
-      clusters.add(parsed.cluster);
+      clusters.add(parsedName.cluster);
       if (listingBuilders !== undefined && ++names > MAX_KEPT_NAMES) listingBuilders = undefined;
-      if (parsed.kind === 'followed') {
-        if (listingBuilders !== undefined) changeLogObjects.push({ ...object, ...parsed });
+      if (parsedName.kind === 'followed') {
+        if (listingBuilders !== undefined) changeLogObjects.push({ ...object, ...parsedName });
       } else {
-        if (listingBuilders !== undefined && !listingBuilders.has(parsed.cluster))
-          listingBuilders.set(parsed.cluster, createListingBuilder());
-        listingBuilders?.get(parsed.cluster)!.add(object, parsed);
+        if (listingBuilders !== undefined && !listingBuilders.has(parsedName.cluster))
+          listingBuilders.set(parsedName.cluster, createListingBuilder());
+        listingBuilders?.get(parsedName.cluster)!.add(object, parsedName);
       }
     }
     requireMemoryForNames(clusters.size + keyFiles.length + announcements.length, storage.url);
   }
-  const removed = await listDeletedObjects(storage, cluster, signal);
-  for (const name of removed.keys()) {
-    const parsed = parseObjectName(name);
-    if (parsed.kind === 'snapshot') clusters.add(parsed.cluster);
-    if (parsed.kind === 'epoch' && parsed.cluster === '') announcements.push(name);
+  const deletedObjects = await listDeletedObjects(storage, cluster, signal);
+  for (const name of deletedObjects.keys()) {
+    const parsedName = parseObjectName(name);
+    if (parsedName.kind === 'snapshot') clusters.add(parsedName.cluster);
+    if (parsedName.kind === 'epoch' && parsedName.cluster === '') announcements.push(name);
   }
   // Deleted key files matter only if none is left, because owners remove single ones on purpose.
   if (keyFiles.length === 0)
-    keyFiles.push(...[...removed.keys()].filter((name) => parseObjectName(name).kind === 'key'));
+    keyFiles.push(...[...deletedObjects.keys()].filter((name) => parseObjectName(name).kind === 'key'));
   return {
     bytes,
-    hasStoreFile: hasStoreFile || removed.has(STORE_FILE),
+    hasStoreFile: hasStoreFile || deletedObjects.has(STORE_FILE),
     keyFiles,
     announcements,
     clusters: [...clusters].sort(),
     listings: listingBuilders && new Map([...listingBuilders].map(([id, { listing }]) => [id, listing()])),
     changeLogs: listingBuilders && Map.groupBy(changeLogObjects, (each) => each.cluster),
-    removed,
-    unknown: { count, names: unknown },
+    removed: deletedObjects,
+    unknown: { count, names: unknownNames },
   };
 }
 
@@ -147,8 +147,10 @@ export function withDeletedObjects(
 /** Returns the deleted change-log objects of a cluster that still have an older version. */
 export function listDeletedSegments(cluster: string, removed: Survey['removed']): ListedSegment[] {
   return [...removed.values()].flatMap(({ name, modified, size }) => {
-    const parsed = parseObjectName(name);
-    return parsed.kind === 'followed' && parsed.cluster === cluster ? { id: parsed.id, modified, size } : [];
+    const parsedName = parseObjectName(name);
+    return parsedName.kind === 'followed' && parsedName.cluster === cluster
+      ? { id: parsedName.id, modified, size }
+      : [];
   });
 }
 
@@ -160,8 +162,9 @@ async function listDeletedObjects(
 ): Promise<Map<string, ObjectInfo>> {
   const prefixes =
     cluster === undefined ? [''] : [clusterPrefix(cluster), changeLogPrefix(cluster), ...ROOT_PREFIXES];
-  const removed = new Map<string, ObjectInfo>();
+  const deletedObjects = new Map<string, ObjectInfo>();
   for (const prefix of prefixes)
-    for (const info of (await versions?.removed?.(prefix, { signal })) ?? []) removed.set(info.name, info);
-  return removed;
+    for (const info of (await versions?.removed?.(prefix, { signal })) ?? [])
+      deletedObjects.set(info.name, info);
+  return deletedObjects;
 }

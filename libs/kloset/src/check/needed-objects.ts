@@ -20,41 +20,44 @@ export interface NeededObjectIndex {
 }
 
 export function createNeededObjectIndex(): NeededObjectIndex {
-  const places = { chunk: new Map<string, number>(), table: new Map<string, number>() };
-  const all: NeededObject[] = [];
-  const bySnapshot = new Map<string, Uint32Array>();
+  const indexesByKind = { chunk: new Map<string, number>(), table: new Map<string, number>() };
+  const allObjects: NeededObject[] = [];
+  const objectsBySnapshot = new Map<string, Uint32Array>();
 
-  const indexOf = (object: NeededObject): number => {
-    const knownPlace = places[object.kind].get(object.digest);
+  const getOrAssignIndex = (object: NeededObject): number => {
+    const knownPlace = indexesByKind[object.kind].get(object.digest);
     if (knownPlace !== undefined) return knownPlace;
-    places[object.kind].set(object.digest, all.length);
-    return all.push(object) - 1;
+    indexesByKind[object.kind].set(object.digest, allObjects.length);
+    return allObjects.push(object) - 1;
   };
   return {
-    all,
+    all: allObjects,
     add(snapshot, needs) {
-      bySnapshot.set(snapshot, Uint32Array.from(needs, indexOf));
-      return needs.filter((object) => all[indexOf(object)]!.size !== object.size);
+      objectsBySnapshot.set(snapshot, Uint32Array.from(needs, getOrAssignIndex));
+      return needs.filter((object) => allObjects[getOrAssignIndex(object)]!.size !== object.size);
     },
     get(kind, digest) {
-      const place = places[kind].get(digest);
-      return place === undefined ? undefined : all[place];
+      const objectIndex = indexesByKind[kind].get(digest);
+      return objectIndex === undefined ? undefined : allObjects[objectIndex];
     },
     neededBy(isDamaged) {
-      const damaged = all.map((object) =>
+      const damagedObjects = allObjects.map((object) =>
         isDamaged(object) ? { object, by: new Set<string>() } : undefined,
       );
-      for (const [snapshot, objects] of bySnapshot) {
-        for (const place of objects) damaged[place]?.by.add(snapshot);
+      for (const [snapshot, objects] of objectsBySnapshot) {
+        for (const objectIndex of objects) damagedObjects[objectIndex]?.by.add(snapshot);
       }
-      return new Map(damaged.flatMap((each) => (each === undefined ? [] : [[each.object, [...each.by]]])));
+      return new Map(
+        damagedObjects.flatMap((each) => (each === undefined ? [] : [[each.object, [...each.by]]])),
+      );
     },
     usedBy(snapshots) {
-      const isUsed = new Uint8Array(all.length);
-      for (const snapshot of snapshots) for (const place of bySnapshot.get(snapshot) ?? []) isUsed[place] = 1;
-      return (kind, digest) => isUsed[places[kind].get(digest) ?? -1] === 1;
+      const isUsed = new Uint8Array(allObjects.length);
+      for (const snapshot of snapshots)
+        for (const objectIndex of objectsBySnapshot.get(snapshot) ?? []) isUsed[objectIndex] = 1;
+      return (kind, digest) => isUsed[indexesByKind[kind].get(digest) ?? -1] === 1;
     },
     needsAny: (snapshot, isDamaged) =>
-      bySnapshot.get(snapshot)?.some((place) => isDamaged(all[place]!)) ?? false,
+      objectsBySnapshot.get(snapshot)?.some((place) => isDamaged(allObjects[place]!)) ?? false,
   };
 }

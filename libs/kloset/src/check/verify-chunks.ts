@@ -66,25 +66,25 @@ export function createChunkVerifier(
   const buckets = new Map<string, readonly BucketTotals[]>();
   const verifiedChunks = new Set<string>();
   const readSection = createSectionReader(cluster, check.needs);
-  const hasherForEpoch = rowHashersByEpoch(cluster);
+  const hasherForEpoch = createRowHasherCache(cluster);
 
-  const open = (digest: string, bytes: Uint8Array): OpenChunk => {
+  const openChunkBytes = (digest: string, bytes: Uint8Array): OpenChunk => {
     const name = chunkName(id, digest);
     const tooLarge = checkChunkFitsMemory(bytes, name);
     if (tooLarge !== undefined) throw tooLarge;
     return openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster: id }, name);
   };
 
-  const verify = async ({ name, digest, size, head, bytes }: DigestedObject): Promise<void> => {
+  const verifyChunk = async ({ name, digest, size, head, bytes }: DigestedObject): Promise<void> => {
     const kind = claims.kindOf(digest);
     // A chunk that no map names is an orphan, or belongs to a record that could not be decrypted.
     if (kind === undefined) return;
-    const chunk = open(digest, bytes ?? (await getObject(store, name, size)));
+    const chunk = openChunkBytes(digest, bytes ?? (await getObject(store, name, size)));
     if (chunk.kind !== kind) {
       addFinding(
         check,
         name,
-        inconsistentFinding(name, `it is a chunk of ${chunk.kind}, but its snapshots expect ${kind}`),
+        buildInconsistentFinding(name, `it is a chunk of ${chunk.kind}, but its snapshots expect ${kind}`),
       );
       return;
     }
@@ -92,14 +92,16 @@ export function createChunkVerifier(
     const hashRow = hasherForEpoch(decodeHeader('KLC', head, name));
     const candidates = places.get(digest) ?? [undefined];
     const faults: { readonly place: ChunkPlace | undefined; readonly fault: string }[] = [];
-    for (const place of candidates) {
-      const fault = await findContentMismatch(chunk, digest, place, hashRow);
-      if (fault !== undefined) faults.push({ place, fault });
+    for (const location of candidates) {
+      const fault = await findContentMismatch(chunk, digest, location, hashRow);
+      if (fault !== undefined) faults.push({ place: location, fault });
     }
     verifiedChunks.add(digest);
     if (faults.length === candidates.length)
-      addFinding(check, name, inconsistentFinding(name, faults[0]!.fault));
-    else for (const { place, fault } of faults) reportWrongTable(check, place!.table, digest, fault);
+      addFinding(check, name, buildInconsistentFinding(name, faults[0]!.fault));
+    else
+      for (const { place: location, fault } of faults)
+        reportWrongTable(check, location!.table, digest, fault);
   };
 
   /** @returns a description of the difference from the table, if there is one */
@@ -118,24 +120,25 @@ export function createChunkVerifier(
       case 'blocks': {
         const blocks = decodeBlocksPayload(chunk.index(), chunk.values());
         // An attachment has no table. It is verified against the checksum in its snapshots later.
-        return place && verifier.verifyBlocks(blocks, await columnsAt(place), hashRow);
+        return place && verifier.verifyBlocks(blocks, await readColumns(place), hashRow);
       }
       case 'rows': {
         const rows = decodeRowsPayload(chunk.index(), chunk.values());
         if (place === undefined) return undefined;
-        const verified = verifier.verifyRows(rows, await columnsAt(place), hashRow);
-        if ('fault' in verified) return verified.fault;
-        keys.put(digest, verified.keyHashes);
+        const verification = verifier.verifyRows(rows, await readColumns(place), hashRow);
+        if ('fault' in verification) return verification.fault;
+        keys.put(digest, verification.keyHashes);
         return undefined;
       }
     }
   };
-  const columnsAt = async (place: ChunkPlace): Promise<RowColumns> => decodeColumns(await readSection(place));
+  const readColumns = async (place: ChunkPlace): Promise<RowColumns> =>
+    decodeColumns(await readSection(place));
   const reportUnreadDisagreements = (): void => {
     for (const digest of places.keys())
       if (!verifiedChunks.has(digest)) reportTableDisagreement(check, places, digest);
   };
-  return { keys, buckets, verify, reportUnreadDisagreements, open };
+  return { keys, buckets, verify: verifyChunk, reportUnreadDisagreements, open: openChunkBytes };
 }
 
 /** Reports a table that is wrong about a chunk that another table describes correctly. */
@@ -162,7 +165,7 @@ function createSectionReader(
   };
 }
 
-function rowHashersByEpoch({ ring, id }: Cluster): (epoch: number) => HashRowInto {
+function createRowHasherCache({ ring, id }: Cluster): (epoch: number) => HashRowInto {
   const hashers = new Map<number, HashRowInto>();
   return (epoch) => {
     let hasher = hashers.get(epoch);
@@ -185,7 +188,7 @@ function computeBucketTotals({
   return { name: Uint8Array.from(name), sequence, rows: rows.length, bytes, crc };
 }
 
-function inconsistentFinding(name: string, fault: string) {
+function buildInconsistentFinding(name: string, fault: string) {
   return {
     problem: 'inconsistent',
     message: `${name} does not contain what its snapshots expect: ${fault}.`,
@@ -195,8 +198,10 @@ function inconsistentFinding(name: string, fault: string) {
 /** Orders chunks by table and section, so that each table is read once. Chunks without a table come last. */
 export function createTableSectionComparator(places: ChunkPlaces): (a: string, b: string) => number {
   const sortKey = (digest: string): string => {
-    const place = places.get(digest)?.[0];
-    return place === undefined ? `~${digest}` : `${place.table} ${String(place.section).padStart(8, '0')}`;
+    const location = places.get(digest)?.[0];
+    return location === undefined
+      ? `~${digest}`
+      : `${location.table} ${String(location.section).padStart(8, '0')}`;
   };
   return (a, b) => (sortKey(a) < sortKey(b) ? -1 : 1);
 }
@@ -261,8 +266,8 @@ class RowVerifier {
   ): boolean {
     if (crc32c(bytes.subarray(0, size)) !== table.crc[row]) return false;
     hashRow(bytes, 0, size, this.#hash, 0);
-    const from = row * ROW_HASH_BYTES;
-    return this.#hash.equals(table.hash.subarray(from, from + ROW_HASH_BYTES));
+    const startOffset = row * ROW_HASH_BYTES;
+    return this.#hash.equals(table.hash.subarray(startOffset, startOffset + ROW_HASH_BYTES));
   }
 }
 
@@ -288,7 +293,7 @@ interface KeyHashes {
 /** @param folder where the temporary file is created if it is needed */
 export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_BYTES): KeyHashes {
   const hashesInMemory = new Map<string, Uint32Array>();
-  const spilled = new Map<string, { position: number; length: number }>();
+  const spillLocations = new Map<string, { position: number; length: number }>();
   let heldBytes = 0;
   let fd: number | undefined;
   let end = 0;
@@ -301,14 +306,14 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
       }
       fd ??= openPrivateFile(folder);
       writeFully(fd, asBytes(hashes), end);
-      spilled.set(chunk, { position: end, length: hashes.length });
+      spillLocations.set(chunk, { position: end, length: hashes.length });
       end += hashes.byteLength;
     },
     get(chunk) {
-      const place = spilled.get(chunk);
-      if (place === undefined) return hashesInMemory.get(chunk);
-      const hashes = new Uint32Array(place.length);
-      readFully(fd!, asBytes(hashes), place.position);
+      const location = spillLocations.get(chunk);
+      if (location === undefined) return hashesInMemory.get(chunk);
+      const hashes = new Uint32Array(location.length);
+      readFully(fd!, asBytes(hashes), location.position);
       return hashes;
     },
     close() {

@@ -23,6 +23,6 @@ function listTokens(record: unknown): string[] {
 }
 
 /** The token which confirms that a name now belongs to another cluster than it did at this snapshot. The next backup honours it. */
-export function newClusterConfirmation(snapshot: string): string {
+export function buildNewClusterConfirmation(snapshot: string): string {
   return `new-cluster/${snapshot}`;
 }

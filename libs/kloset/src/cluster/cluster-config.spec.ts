@@ -1,7 +1,7 @@
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
@@ -72,7 +72,7 @@ describe('the name of a cluster', () => {
   });
 
   it('is not rewritten when it is encrypted under a newer key epoch', async () => {
-    const rotated = ownerRing(addEpoch(test.bundle));
+    const rotated = createOwnerRing(addEpoch(test.bundle));
     await ensure('prod', rotated);
     expect(await ensure('prod')).toEqual(['00000001']);
   });

@@ -58,26 +58,29 @@ export async function ensureClusterConfigObject(
   now: Date,
   warn?: (sentence: string) => void,
 ): Promise<void> {
-  const newest = configs.at(-1);
-  const created = now.toISOString();
-  if (newest === undefined) {
-    await putClusterConfigObject(cluster, 1, { name, created });
+  const newestConfig = configs.at(-1);
+  const createdAt = now.toISOString();
+  if (newestConfig === undefined) {
+    await putClusterConfigObject(cluster, 1, { name, created: createdAt });
     return;
   }
-  if (!(await isClusterConfigObjectCorrupt(cluster, newest))) return;
+  if (!(await isClusterConfigObjectCorrupt(cluster, newestConfig))) return;
   // Another process may have repaired it or written a new definition since `configs` was listed.
-  const last = (await listClusterConfigNumbers(cluster)).at(-1) ?? newest;
-  if (last !== newest && !(await isClusterConfigObjectCorrupt(cluster, last))) return;
-  const before = await readClusterDefinition(cluster);
-  const carriedDefinition = definitionToCarryOver(before);
-  const number = Number(last) + 1;
-  if ((await putClusterConfigObject(cluster, number, { name, created, ...carriedDefinition })) === 'exists')
+  const lastNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfig;
+  if (lastNumber !== newestConfig && !(await isClusterConfigObjectCorrupt(cluster, lastNumber))) return;
+  const previousDefinition = await readClusterDefinition(cluster);
+  const carriedDefinition = definitionToCarryOver(previousDefinition);
+  const number = Number(lastNumber) + 1;
+  if (
+    (await putClusterConfigObject(cluster, number, { name, created: createdAt, ...carriedDefinition })) ===
+    'exists'
+  )
     return;
   warn?.(
-    `configuration ${Number(last)} of cluster ${name} is damaged and was rewritten as configuration ${number}` +
-      (before === undefined || Object.keys(carriedDefinition).length === 0
+    `configuration ${Number(lastNumber)} of cluster ${name} is damaged and was rewritten as configuration ${number}` +
+      (previousDefinition === undefined || Object.keys(carriedDefinition).length === 0
         ? ''
-        : `, with the definition from configuration ${before.number}; later changes to the definition are lost`),
+        : `, with the definition from configuration ${previousDefinition.number}; later changes to the definition are lost`),
   );
 }
 
@@ -118,13 +121,13 @@ export async function resolveClusterName(
   ring: KeyRing,
   name: string,
 ): Promise<string> {
-  const composed = name.normalize('NFC');
-  const forms = [...new Set([name, composed, name.normalize('NFD')])];
+  const normalizedName = name.normalize('NFC');
+  const forms = [...new Set([name, normalizedName, name.normalize('NFD')])];
   if (forms.length === 1) return name;
   const { clusterOnly } = ring;
   if (clusterOnly !== undefined) return forms.find((form) => form === clusterOnly.name) ?? name;
   const ids = await listClusterIds(await store);
-  return forms.find((form) => ids.includes(ring.clusterIdOf(form))) ?? composed;
+  return forms.find((form) => ids.includes(ring.clusterIdOf(form))) ?? normalizedName;
 }
 
 /** Lists the folder ids of all clusters. This needs no key. */
@@ -214,17 +217,17 @@ export async function readClusterDefinition(
   cluster: Cluster,
   before = Infinity,
 ): Promise<StoredDefinition | undefined> {
-  const unreadable: number[] = [];
+  const unreadableVersions: number[] = [];
   let namedDefinition: StoredDefinition | undefined;
   for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
     const number = Number(id);
     if (number >= before) continue;
     const config = await tryReadClusterConfigObject(cluster, id);
     if (config === undefined) {
-      unreadable.push(number);
+      unreadableVersions.push(number);
       continue;
     }
-    const definition = toStoredDefinition(number, config, [...unreadable]);
+    const definition = toStoredDefinition(number, config, [...unreadableVersions]);
     if (definition.removed || definition.definition !== undefined) return definition;
     namedDefinition ??= definition;
   }
@@ -262,10 +265,10 @@ export async function writeClusterDefinition(
           ),
         };
   // List before reading: a concurrent write then takes the number that we try below, and we get a conflict.
-  const newest = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
+  const newestVersion = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
   if (after !== undefined && after !== ((await readClusterDefinition(cluster))?.number ?? 0))
     throw conflictError(name);
-  const number = newest + 1;
+  const number = newestVersion + 1;
   if (number > LAST_NUMBER)
     throw badDefinitionError(name, 'the highest configuration number has been reached');
   const outcome = await putClusterConfigObject(cluster, number, {
@@ -340,8 +343,8 @@ export async function listClusterConfigNumbers({
 }: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
   const configs: string[] = [];
   for await (const { name } of listWithinMemoryLimit(store.storage, `${clusterPrefix(id)}config/`)) {
-    const parsed = parseObjectName(name);
-    if (parsed.kind === 'config') configs.push(parsed.id);
+    const parsedName = parseObjectName(name);
+    if (parsedName.kind === 'config') configs.push(parsedName.id);
   }
   return configs.sort();
 }

@@ -4,7 +4,7 @@ import { checkStore } from '../check/check-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterConfigObjectName } from '../format/object-names.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type Cluster, clusterByName, listClusterObjects } from './cluster-folder.ts';
 import {
@@ -123,7 +123,7 @@ describe('the definition of a cluster', () => {
 
   it('is skipped and reported as unreadable if it needs a newer key epoch', async () => {
     await write({ a: 1 });
-    const rotated = clusterByName(test.store, ownerRing(addEpoch(test.bundle)), 'prod');
+    const rotated = clusterByName(test.store, createOwnerRing(addEpoch(test.bundle)), 'prod');
     await writeClusterDefinition(rotated, 'prod', { definition: { a: 2 } }, now);
     expect(await readClusterDefinition(cluster)).toMatchObject({ definition: { a: 1 }, unreadable: [2] });
     expect(await readClusterDefinition(rotated)).toMatchObject({ definition: { a: 2 }, unreadable: [] });

@@ -57,7 +57,7 @@ export function withoutCacheOrOlderVersions<C extends Pick<Cluster, 'store'>>(cl
   };
 }
 
-export function emptyMarkerIds(): Record<MarkerKind, string[]> {
+export function createEmptyMarkerIds(): Record<MarkerKind, string[]> {
   return {
     forgotten: [],
     pinned: [],
@@ -121,9 +121,9 @@ export function createListingBuilder(): {
   const arrivals = new Map<string, Date>();
   const deletionLists = new Map<string, Date>();
   const roots = new Map<string, Date>();
-  const markers = emptyMarkerIds();
+  const markers = createEmptyMarkerIds();
   let bytes = 0;
-  const add = (object: ObjectInfo, name: ParsedName): void => {
+  const addObject = (object: ObjectInfo, name: ParsedName): void => {
     bytes += object.size;
     if (name.kind === 'chunk') {
       chunks.set(name.id, object.size);
@@ -139,7 +139,7 @@ export function createListingBuilder(): {
     else if (name.kind === 'roots') roots.set(name.id, object.modified);
     else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
   };
-  const listing = (): ClusterListing => ({
+  const buildListing = (): ClusterListing => ({
     chunks,
     classes,
     tables,
@@ -152,7 +152,7 @@ export function createListingBuilder(): {
     roots,
     bytes,
   });
-  return { add, listing };
+  return { add: addObject, listing: buildListing };
 }
 
 /** Far above real sizes: a record of 10,000 chunks has 0.5 MB, or 10 MB if all chunks need a live map. */

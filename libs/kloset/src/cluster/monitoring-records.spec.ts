@@ -8,7 +8,7 @@ import {
   clusterByName,
   createMasterBundle,
   createStore,
-  ownerRing,
+  createOwnerRing,
 } from '../index.ts';
 import { acknowledge, readAcknowledgements } from './acknowledgements.ts';
 import { readMonitoringRecord, writeMonitoringRecord } from './monitoring-records.ts';
@@ -17,7 +17,7 @@ let folder: string;
 let cluster: Cluster;
 beforeEach(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'kloset-monitoring-'));
-  const ring = ownerRing(createMasterBundle());
+  const ring = createOwnerRing(createMasterBundle());
   cluster = clusterByName(await createStore(await openStorage(folder), ring.store, []), ring, 'prod');
 });
 afterEach(async () => {

@@ -53,9 +53,9 @@ export async function updateMonitoringRecord(
 ): Promise<unknown> {
   const ids = await listRecordIds(cluster, topic);
   for (;;) {
-    const current = await readNewestRecord(cluster, ids);
-    const content = update(current);
-    if (content === undefined) return current;
+    const currentRecord = await readNewestRecord(cluster, ids);
+    const content = update(currentRecord);
+    if (content === undefined) return currentRecord;
     const number = computeNextNumber(ids);
     if (await createRecord(cluster, topic, number, content)) {
       await deleteOldRecords(cluster, ids);

@@ -65,9 +65,9 @@ export function encryptWithOneTimeKey(key: Uint8Array, aad: Uint8Array, plaintex
   const cipher = createCipheriv('aes-256-gcm', createSecretKey(key), NONCE, { authTagLength: TAG_BYTES });
   cipher.setAAD(aad);
   const ciphertext = Buffer.allocUnsafeSlow(plaintext.length + TAG_BYTES);
-  const encrypted = cipher.update(plaintext);
-  ciphertext.set(encrypted);
-  releaseBuffer(encrypted);
+  const encryptedBytes = cipher.update(plaintext);
+  ciphertext.set(encryptedBytes);
+  releaseBuffer(encryptedBytes);
   cipher.final();
   ciphertext.set(cipher.getAuthTag(), plaintext.length);
   return ciphertext;

@@ -3,7 +3,7 @@ import { CipherSuite, DhkemX25519HkdfSha256, ExportOnly, HkdfSha256 } from '@hpk
 import { XWing } from '@hpke/hybridkem-x-wing';
 import { ml_kem768_x25519 as noble } from '@noble/post-quantum/hybrid.js';
 import fc from 'fast-check';
-import { CHUNK_SUITE, hpkeExporter } from './hpke-exporter.ts';
+import { CHUNK_SUITE, createHpkeExporter } from './hpke-exporter.ts';
 import {
   expandXWingSeed,
   generateXWingSeed,
@@ -29,7 +29,7 @@ describe('the HPKE exporter', () => {
       recipientKey,
       enc: toArrayBuffer(hex('e5e8f9bfff6c2f29791fc351d2c25ce1299aa5eaca78a757c0b4fb4bcd830918')),
     });
-    const exporter = hpkeExporter(
+    const exporter = createHpkeExporter(
       { kem: 0x0020, aead: 0xffff },
       new Uint8Array(sharedSecret),
       hex('4f6465206f6e2061204772656369616e2055726e'),
@@ -56,7 +56,7 @@ describe('the HPKE exporter', () => {
     expect(toHex(sharedSecret)).toBe('b90cf181d95351d1091569487caaf6c3434eeb181a2c4c04631980ce139afa67');
 
     const info = hex('34663634363532303666366532303631323034373732363536333639363136653230353537323665');
-    const exporter = hpkeExporter({ kem: 0x647a, aead: 0x0003 }, sharedSecret, info);
+    const exporter = createHpkeExporter({ kem: 0x647a, aead: 0x0003 }, sharedSecret, info);
     expect(toHex(exporter(hex('70736575646f72616e646f6d30')))).toBe(
       '74e80a263b1c880d6d71a7525e6ba39ddf1024e53e32765d91db4924d44baff1',
     );
@@ -81,7 +81,7 @@ describe('the HPKE exporter', () => {
           info: toArrayBuffer(info),
         });
         expect(toHex(await recipient.export(toArrayBuffer(exporterContext), 32))).toBe(
-          toHex(hpkeExporter(CHUNK_SUITE, ours.sharedSecret, info)(exporterContext)),
+          toHex(createHpkeExporter(CHUNK_SUITE, ours.sharedSecret, info)(exporterContext)),
         );
 
         const sender = await suite.createSenderContext({
@@ -90,7 +90,7 @@ describe('the HPKE exporter', () => {
         });
         const secret = xWingDecapsulate(expandXWingSeed(seed), new Uint8Array(sender.enc));
         expect(toHex(await sender.export(toArrayBuffer(exporterContext), 32))).toBe(
-          toHex(hpkeExporter(CHUNK_SUITE, secret, info)(exporterContext)),
+          toHex(createHpkeExporter(CHUNK_SUITE, secret, info)(exporterContext)),
         );
       }),
       { numRuns: 10 },

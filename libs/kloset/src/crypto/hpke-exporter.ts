@@ -29,8 +29,12 @@ export const AGE_SUITE: HpkeSuite = { kem: 0x647a, aead: 0x0003 };
 export type HpkeExporter = (exporterContext: Uint8Array) => Uint8Array;
 
 /** Derives the exporter of RFC 9180, section 5.3, from the KEM's shared secret. */
-export function hpkeExporter(suite: HpkeSuite, sharedSecret: Uint8Array, info: Uint8Array): HpkeExporter {
-  const { suiteId, expand } = keySchedule(suite, sharedSecret, info);
+export function createHpkeExporter(
+  suite: HpkeSuite,
+  sharedSecret: Uint8Array,
+  info: Uint8Array,
+): HpkeExporter {
+  const { suiteId, expand } = computeKeySchedule(suite, sharedSecret, info);
   const exporterSecret = expand('exp', HASH_BYTES);
   return (exporterContext) => labeledExpand(suiteId, exporterSecret, 'sec', exporterContext, HASH_BYTES);
 }
@@ -41,12 +45,12 @@ export function hpkeFirstMessage(
   sharedSecret: Uint8Array,
   info: Uint8Array,
 ): { key: Uint8Array; nonce: Uint8Array } {
-  const { expand } = keySchedule(suite, sharedSecret, info);
+  const { expand } = computeKeySchedule(suite, sharedSecret, info);
   return { key: expand('key', 32), nonce: expand('base_nonce', 12) };
 }
 
 /** RFC 9180, section 5.1. */
-function keySchedule(suite: HpkeSuite, sharedSecret: Uint8Array, info: Uint8Array) {
+function computeKeySchedule(suite: HpkeSuite, sharedSecret: Uint8Array, info: Uint8Array) {
   const suiteId = Buffer.alloc(10, 'HPKE');
   suiteId.writeUInt16BE(suite.kem, 4);
   suiteId.writeUInt16BE(KDF_HKDF_SHA256, 6);

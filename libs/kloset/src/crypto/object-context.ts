@@ -38,8 +38,8 @@ export function encodeContext(context: ObjectContext): Uint8Array {
   return lengthPrefixed(
     'etcd-kloset/v1/context',
     encodeU32(context.format),
-    idBytes(context.store),
-    context.cluster === undefined ? '' : idBytes(context.cluster),
+    toIdBytes(context.store),
+    context.cluster === undefined ? '' : toIdBytes(context.cluster),
     context.kind,
     context.id,
     encodeU32(context.epoch),
@@ -50,7 +50,7 @@ export function encodeContext(context: ObjectContext): Uint8Array {
  * Converts a store or cluster id to its 16 bytes. An invalid id is a programming error and throws
  * `TypeError`.
  */
-export function idBytes(id: string): Uint8Array {
+export function toIdBytes(id: string): Uint8Array {
   if (!HEX_ID.test(id)) throw new TypeError(`not an id of 32 hex digits: ${JSON.stringify(id)}`);
   return Buffer.from(id, 'hex');
 }
@@ -58,10 +58,11 @@ export function idBytes(id: string): Uint8Array {
 /** The error for an object that fails authentication with this key and context. */
 export function decryptionError(context: ObjectContext, cause?: unknown): KlosetStoreError {
   const name = context.id === '' ? `A ${context.kind}` : `The ${context.kind} ${context.id}`;
-  const place = context.cluster === undefined ? `store ${context.store}` : `cluster ${context.cluster}`;
+  const locationText =
+    context.cluster === undefined ? `store ${context.store}` : `cluster ${context.cluster}`;
   return new KlosetStoreError(
     'seal.does-not-open',
-    `${name} of ${place}, key epoch ${context.epoch}, cannot be decrypted: it was damaged or altered, it was copied` +
+    `${name} of ${locationText}, key epoch ${context.epoch}, cannot be decrypted: it was damaged or altered, it was copied` +
       ' from another name, cluster or store, or the key is wrong.',
     {
       advice:

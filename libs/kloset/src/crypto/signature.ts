@@ -19,7 +19,7 @@ const DER_PUBLIC = Buffer.from('302a300506032b6570032100', 'hex');
  * @param signingKey a 32-byte private key, usually `KeyRing.keeperKey(context.epoch)`
  */
 export function signInContext(signingKey: Uint8Array, context: ObjectContext, body: Uint8Array): Uint8Array {
-  return sign(null, signedBytes(context, body), importPrivateKey(signingKey));
+  return sign(null, buildSignedBytes(context, body), importPrivateKey(signingKey));
 }
 
 /**
@@ -37,7 +37,7 @@ export function verifySignature(
     format: 'der',
     type: 'spki',
   });
-  if (signature.length === SIGNATURE_BYTES && verify(null, signedBytes(context, body), key, signature)) {
+  if (signature.length === SIGNATURE_BYTES && verify(null, buildSignedBytes(context, body), key, signature)) {
     return;
   }
   throw new KlosetStoreError(
@@ -61,6 +61,6 @@ function importPrivateKey(signingKey: Uint8Array): KeyObject {
   return createPrivateKey({ key: Buffer.concat([DER_PRIVATE, signingKey]), format: 'der', type: 'pkcs8' });
 }
 
-function signedBytes(context: ObjectContext, body: Uint8Array): Uint8Array {
+function buildSignedBytes(context: ObjectContext, body: Uint8Array): Uint8Array {
   return lengthPrefixed('etcd-kloset/v1/keeper', encodeContext(context), body);
 }

@@ -55,8 +55,8 @@ export function parseXWingPublicKey(publicKey: Uint8Array): XWingPublicKey {
   requireLength('an X-Wing public key', publicKey, X_WING.publicKeyBytes);
   const x25519Bytes = publicKey.slice(ML_KEM_PUBLIC_BYTES);
   return {
-    mlKem: publicFromDer(DER.mlKemPublic, publicKey.subarray(0, ML_KEM_PUBLIC_BYTES)),
-    x25519: publicFromDer(DER.x25519Public, x25519Bytes),
+    mlKem: importPublicKey(DER.mlKemPublic, publicKey.subarray(0, ML_KEM_PUBLIC_BYTES)),
+    x25519: importPublicKey(DER.x25519Public, x25519Bytes),
     x25519Bytes,
   };
 }
@@ -65,12 +65,12 @@ export function parseXWingPublicKey(publicKey: Uint8Array): XWingPublicKey {
 export function expandXWingSeed(seed: Uint8Array): XWingPrivateKey {
   requireMlKem();
   requireLength('an X-Wing private key', seed, X_WING.privateKeyBytes);
-  const expanded = crypto
+  const expandedSeed = crypto
     .createHash('shake256', { outputLength: ML_KEM_SEED_BYTES + 32 })
     .update(seed)
     .digest();
-  const mlKem = privateFromDer(DER.mlKemSeed, expanded.subarray(0, ML_KEM_SEED_BYTES));
-  const x25519 = privateFromDer(DER.x25519Private, expanded.subarray(ML_KEM_SEED_BYTES));
+  const mlKem = importPrivateKey(DER.mlKemSeed, expandedSeed.subarray(0, ML_KEM_SEED_BYTES));
+  const x25519 = importPrivateKey(DER.x25519Private, expandedSeed.subarray(ML_KEM_SEED_BYTES));
   return { mlKem, x25519, x25519PublicBytes: exportRawPublicKey(x25519, DER.x25519Public) };
 }
 
@@ -126,11 +126,11 @@ function combineSharedSecrets(
   return crypto.hash('sha3-256', input, 'buffer');
 }
 
-function publicFromDer(prefix: Uint8Array, raw: Uint8Array): KeyObject {
+function importPublicKey(prefix: Uint8Array, raw: Uint8Array): KeyObject {
   return crypto.createPublicKey({ key: Buffer.concat([prefix, raw]), format: 'der', type: 'spki' });
 }
 
-function privateFromDer(prefix: Uint8Array, raw: Uint8Array): KeyObject {
+function importPrivateKey(prefix: Uint8Array, raw: Uint8Array): KeyObject {
   return crypto.createPrivateKey({ key: Buffer.concat([prefix, raw]), format: 'der', type: 'pkcs8' });
 }
 

@@ -74,16 +74,16 @@ export async function readDamagedDigests(
   notes: readonly string[],
   onUnreadable: (note: string, error: unknown) => void,
 ): Promise<Set<string>> {
-  const damaged = new Set<string>();
+  const damagedDigests = new Set<string>();
   for (const id of notes) {
     try {
-      for (const digest of (await readNote(cluster, id)).objects) damaged.add(digest);
+      for (const digest of (await readNote(cluster, id)).objects) damagedDigests.add(digest);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       onUnreadable(id, error);
     }
   }
-  return damaged;
+  return damagedDigests;
 }
 
 /**

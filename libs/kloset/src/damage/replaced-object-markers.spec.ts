@@ -8,7 +8,7 @@ import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.t
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, markerName } from '../format/object-names.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
@@ -126,7 +126,7 @@ describe('a replacement object', () => {
 
   it('is ignored if its marker was signed with a retired maintenance key', async () => {
     await damageObject(test.folder, name(), () => undefined);
-    const ring = ownerRing(addEpoch(test.bundle, new Date('2025-11-24T10:00:00Z')));
+    const ring = createOwnerRing(addEpoch(test.bundle, new Date('2025-11-24T10:00:00Z')));
     const file = path.join(test.folder, markerName(cluster.id, 'replaced', original.digest));
     const counts = async (hoursLater: number): Promise<number> => {
       const written = new Date(Date.UTC(2025, 10, 24, 10 + hoursLater));

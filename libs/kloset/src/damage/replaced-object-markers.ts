@@ -140,11 +140,11 @@ async function listReplacementMarkerIds(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const replaced: string[] = [];
+  const replacedDigests: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(id)}replaced/`, { signal })) {
-    if (parseObjectName(name).kind === 'replaced') replaced.push(parseObjectName(name).id);
+    if (parseObjectName(name).kind === 'replaced') replacedDigests.push(parseObjectName(name).id);
   }
-  return replaced;
+  return replacedDigests;
 }
 
 async function findActiveReplacements(
@@ -153,24 +153,25 @@ async function findActiveReplacements(
   loadMarker: (digest: string) => Promise<Marker | undefined>,
   { needs, orFrozen = false }: ReplacementOptions,
 ): Promise<Replacements> {
-  const active = new Map<string, Replacement>();
+  const activeReplacements = new Map<string, Replacement>();
   const unvisitedDigests = new Set(replaced);
   const takeUnvisited = (digests: readonly string[]): string[] =>
     digests.filter((digest) => unvisitedDigests.delete(digest));
-  let next = unvisitedDigests.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
-  while (next.length > 0) {
-    const replacements = await mapConcurrently(next, READ_CONCURRENCY, async (digest) => {
+  let nextDigests =
+    unvisitedDigests.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
+  while (nextDigests.length > 0) {
+    const replacements = await mapConcurrently(nextDigests, READ_CONCURRENCY, async (digest) => {
       const marker = await cachePerListing(replaced, `mark ${digest}`, () => loadMarker(digest));
       const replacement = marker && parseReplacement(marker);
       if (replacement === undefined) return [];
       const isGone = (await isLostCached(place, replaced, { kind: replacement.kind, digest })) ?? orFrozen;
       if (!isGone) return [];
-      active.set(digest, replacement);
-      return replacementObjects(replacement).map((each) => each.digest);
+      activeReplacements.set(digest, replacement);
+      return listReplacementObjects(replacement).map((each) => each.digest);
     });
-    next = takeUnvisited(replacements.flat());
+    nextDigests = takeUnvisited(replacements.flat());
   }
-  return active;
+  return activeReplacements;
 }
 
 const READ_CONCURRENCY = 8;
@@ -268,7 +269,7 @@ interface ResolvedNeeds {
 }
 
 /** Returns the objects that make up a replacement. */
-export function replacementObjects(replacement: Replacement): NeededObject[] {
+export function listReplacementObjects(replacement: Replacement): NeededObject[] {
   const table = { kind: 'table', ...replacement.table } as const;
   return replacement.kind === 'table' ? [table] : [{ kind: 'chunk', ...replacement.chunk }, table];
 }
@@ -290,20 +291,20 @@ export function applyReplacementsToNeeds(
 ): ResolvedNeeds {
   if (replacements.size === 0) return { needs: neededObjects, replaced: [] };
   const neededByDigest = new Map<string, NeededObject>();
-  const replaced = new Map<string, NeededObject>();
-  const add = (neededObject: NeededObject): void => {
+  const effectiveNeeds = new Map<string, NeededObject>();
+  const addNeededObject = (neededObject: NeededObject): void => {
     const replacement = findReplacement(replacements, neededObject.kind, neededObject.digest);
     if (replacement === undefined) {
       neededByDigest.set(neededObject.digest, neededObject);
       return;
     }
     // A replacement can itself be replaced. This check stops a cycle of markers.
-    if (replaced.has(neededObject.digest)) return;
-    replaced.set(neededObject.digest, neededObject);
-    replacementObjects(replacement).forEach(add);
+    if (effectiveNeeds.has(neededObject.digest)) return;
+    effectiveNeeds.set(neededObject.digest, neededObject);
+    listReplacementObjects(replacement).forEach(addNeededObject);
   };
-  neededObjects.forEach(add);
-  return { needs: [...neededByDigest.values()], replaced: [...replaced.values()] };
+  neededObjects.forEach(addNeededObject);
+  return { needs: [...neededByDigest.values()], replaced: [...effectiveNeeds.values()] };
 }
 
 /** Substitutes replacement objects into a snapshot's map. A rebuilt chunk may lack rows; see `Loss`. */
@@ -340,8 +341,9 @@ function applyReplacementsToChunk(
     return applyReplacementsToChunk({ ...chunk, table: table.digest }, replacements, sizes, steps - 1);
   }
   const { rows, plainBytes, firstMain, firstSub, held } = replacement;
-  const live = held === undefined ? chunk.live : translateLiveMap(chunk, Buffer.from(held, 'base64'), rows);
-  if (live?.every((byte) => byte === 0) === true) return [];
+  const liveMap =
+    held === undefined ? chunk.live : translateLiveMap(chunk, Buffer.from(held, 'base64'), rows);
+  if (liveMap?.every((byte) => byte === 0) === true) return [];
   const replacementChunk = {
     digest: replacement.chunk.digest,
     objectSize: replacement.chunk.size,
@@ -351,7 +353,7 @@ function applyReplacementsToChunk(
     plainBytes,
     firstMain,
     firstSub,
-    live,
+    live: liveMap,
   };
   return applyReplacementsToChunk(replacementChunk, replacements, sizes, steps - 1);
 }
@@ -363,11 +365,11 @@ function translateLiveMap(
   survivingCount: number,
 ): Uint8Array {
   const bits = new Uint8Array(Math.ceil(survivingCount / 8));
-  for (let row = 0, to = 0; row < rows && to < survivingCount; row++) {
+  for (let row = 0, targetRow = 0; row < rows && targetRow < survivingCount; row++) {
     const bit = 1 << (row & 7);
     if (((survivingRowMap[row >>> 3] ?? 0) & bit) === 0) continue;
-    if (live === undefined || (live[row >>> 3]! & bit) !== 0) bits[to >>> 3]! |= 1 << (to & 7);
-    to++;
+    if (live === undefined || (live[row >>> 3]! & bit) !== 0) bits[targetRow >>> 3]! |= 1 << (targetRow & 7);
+    targetRow++;
   }
   return bits;
 }

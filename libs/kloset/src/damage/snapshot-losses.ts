@@ -141,7 +141,7 @@ export function describeLoss({
 export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names }: Loss): Uint8Array[] {
   if (names === undefined) return [];
   const { epoch } = names;
-  const context = lostKeysContext(ring.store, id, snapshot, epoch);
+  const context = buildLostKeysContext(ring.store, id, snapshot, epoch);
   const opener = createSectionDecrypter(
     ring.dataPrivateKey(epoch),
     Buffer.from(names.key, 'base64'),
@@ -163,21 +163,21 @@ function encryptKeyNames(
 ): Loss['names'] {
   const { epoch } = ring;
   let bytes = 0;
-  const first = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
-  const writer = new ByteWriter(bytes + first.length * 2 + 8).varint(first.length);
-  for (const name of first) writer.lengthPrefixed(name);
-  const { enc, ciphertexts } = encryptSections(
+  const includedNames = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
+  const writer = new ByteWriter(bytes + includedNames.length * 2 + 8).varint(includedNames.length);
+  for (const name of includedNames) writer.lengthPrefixed(name);
+  const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     ring.dataPublicKey(epoch),
-    lostKeysContext(ring.store, id, snapshot, epoch),
+    buildLostKeysContext(ring.store, id, snapshot, epoch),
     [{ plain: compressWithSize([writer.finish()]) }],
   );
   return {
     epoch,
-    key: Buffer.from(enc).toString('base64'),
+    key: Buffer.from(encapsulatedKey).toString('base64'),
     sealed: Buffer.from(ciphertexts[0]!).toString('base64'),
   };
 }
 
-function lostKeysContext(store: string, cluster: string, id: string, epoch: number): ObjectContext {
+function buildLostKeysContext(store: string, cluster: string, id: string, epoch: number): ObjectContext {
   return { format: FORMAT_VERSION, store, cluster, kind: 'lost-keys', id, epoch };
 }

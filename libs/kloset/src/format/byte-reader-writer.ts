@@ -27,23 +27,29 @@ export class ByteReader {
 
   u32(): number {
     this.#requireBytes(4);
-    const at = this.#position;
+    const offset = this.#position;
     this.#position += 4;
-    const b = this.#bytes;
-    return (b[at]! | (b[at + 1]! << 8) | (b[at + 2]! << 16) | (b[at + 3]! << 24)) >>> 0;
+    const bytes = this.#bytes;
+    return (
+      (bytes[offset]! |
+        (bytes[offset + 1]! << 8) |
+        (bytes[offset + 2]! << 16) |
+        (bytes[offset + 3]! << 24)) >>>
+      0
+    );
   }
 
   u64(): bigint {
-    const low = BigInt(this.u32());
-    return low | (BigInt(this.u32()) << 32n);
+    const lowBits = BigInt(this.u32());
+    return lowBits | (BigInt(this.u32()) << 32n);
   }
 
   varint(): number {
     // Fast path: most varints have one byte, and every row has several.
-    const first = this.#bytes[this.#position]!;
-    if (first < 0x80) {
+    const firstByte = this.#bytes[this.#position]!;
+    if (firstByte < 0x80) {
       this.#position++;
-      return first;
+      return firstByte;
     }
     let value = 0;
     let scale = 1;
@@ -84,9 +90,9 @@ export class ByteReader {
   /** Skips bytes and returns their starting position. */
   skip(length: number): number {
     this.#requireBytes(length);
-    const at = this.#position;
+    const offset = this.#position;
     this.#position += length;
-    return at;
+    return offset;
   }
 
   lengthPrefixed(): Uint8Array {
@@ -144,12 +150,12 @@ export class ByteWriter {
   /** @param value an exact number from 0 to 2^53 - 1. */
   varint(value: number): this {
     this.#reserve(8);
-    let rest = value;
-    while (rest >= 128) {
-      this.#bytes[this.#length++] = (rest % 128) | 0x80;
-      rest = Math.floor(rest / 128);
+    let remainingBits = value;
+    while (remainingBits >= 128) {
+      this.#bytes[this.#length++] = (remainingBits % 128) | 0x80;
+      remainingBits = Math.floor(remainingBits / 128);
     }
-    this.#bytes[this.#length++] = rest;
+    this.#bytes[this.#length++] = remainingBits;
     return this;
   }
 

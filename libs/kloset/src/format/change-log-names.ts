@@ -3,7 +3,7 @@
  *
  * Both folders sort before every timestamp, so a listing of the ordinary segments skips them without any cost.
  */
-import { newTimestampedId, segmentIdOf, suffixOfId, timeOfId, timestampPrefix } from './object-names.ts';
+import { newTimestampedId, getSegmentId, getIdSuffix, parseIdTime, timestampPrefix } from './object-names.ts';
 
 export const RECENT_FOLDER = '0-recent/';
 export const INDEX_FOLDER = '0-index/';
@@ -30,12 +30,12 @@ const RETRACTION_DIGITS = 'ffff';
 
 export function newRetractionId(now: Date): string {
   const id = newTimestampedId(now);
-  return timestampPrefix(id) + RETRACTION_DIGITS + suffixOfId(id).slice(RETRACTION_DIGITS.length);
+  return timestampPrefix(id) + RETRACTION_DIGITS + getIdSuffix(id).slice(RETRACTION_DIGITS.length);
 }
 
 /** Whether an id has the form of a retraction's. One in 65,536 other segments has it by chance. */
 export function isRetractionId(id: string): boolean {
-  return suffixOfId(id).startsWith(RETRACTION_DIGITS);
+  return getIdSuffix(id).startsWith(RETRACTION_DIGITS);
 }
 
 export function isIndexId(id: string): boolean {
@@ -64,25 +64,25 @@ const SUFFIX_STEP = 0x9e3779b9;
  * @param isLast whether the series has no later batch
  */
 function rollUpSuffix({ series, number }: Batch, isLast: boolean): string {
-  const suffix = Number.parseInt(suffixOfId(series), 16) + (2 * number + (isLast ? 2 : 1)) * SUFFIX_STEP;
+  const suffix = Number.parseInt(getIdSuffix(series), 16) + (2 * number + (isLast ? 2 : 1)) * SUFFIX_STEP;
   return (suffix % 2 ** 32).toString(16).padStart(8, '0');
 }
 
 /** @param member the id of the recent segment whose time the roll-up gets */
 export function rollUpId(member: string, isLast: boolean): string {
-  return timestampPrefix(segmentIdOf(member)) + rollUpSuffix(batchOfId(member), isLast);
+  return timestampPrefix(getSegmentId(member)) + rollUpSuffix(batchOfId(member), isLast);
 }
 
 /** Returns a function that finds the roll-up of a batch among segments. */
 export function createRollUpLookup<Segment extends { readonly id: string }>(
   segments: readonly Segment[],
 ): (batch: Batch) => { readonly rollUp: Segment; readonly isLast: boolean } | undefined {
-  const bySuffix = Map.groupBy(segments, ({ id }) => suffixOfId(id));
+  const segmentsBySuffix = Map.groupBy(segments, ({ id }) => getIdSuffix(id));
   return (batch) => {
     for (const isLast of [false, true]) {
-      const rollUp = bySuffix
+      const rollUp = segmentsBySuffix
         .get(rollUpSuffix(batch, isLast))
-        ?.find(({ id }) => fitsSeries(batch.series, timeOfId(id)));
+        ?.find(({ id }) => fitsSeries(batch.series, parseIdTime(id)));
       if (rollUp !== undefined) return { rollUp, isLast };
     }
     return undefined;
@@ -90,7 +90,7 @@ export function createRollUpLookup<Segment extends { readonly id: string }>(
 }
 
 export function fitsSeries(series: string, time: Date): boolean {
-  const ageMs = +time - +timeOfId(series);
+  const ageMs = +time - +parseIdTime(series);
   return ageMs >= 0 && ageMs < SERIES_MS;
 }
 
@@ -105,7 +105,7 @@ export function newIndexId({ fromMs, untilMs }: IndexPeriod): string {
   return INDEX_FOLDER + newTimestampedId(new Date(untilMs)).replace('-', `-${minutes}-`);
 }
 
-export function periodOfIndex(id: string): IndexPeriod {
-  const untilMs = +timeOfId(id.slice(INDEX_FOLDER.length));
+export function parseIndexPeriod(id: string): IndexPeriod {
+  const untilMs = +parseIdTime(id.slice(INDEX_FOLDER.length));
   return { fromMs: untilMs - 60_000 * Number(id.split('-').at(-2)), untilMs };
 }

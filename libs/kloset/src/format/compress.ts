@@ -71,8 +71,8 @@ const MAX_BLOCK = 128 * 1024;
  */
 export function prependPlainBytesToFrame(plainBytes: Uint8Array, frame: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [JOINED_HEADER];
-  for (let at = 0; at < plainBytes.length; at += MAX_BLOCK) {
-    const block = plainBytes.subarray(at, at + MAX_BLOCK);
+  for (let offset = 0; offset < plainBytes.length; offset += MAX_BLOCK) {
+    const block = plainBytes.subarray(offset, offset + MAX_BLOCK);
     const header = Buffer.alloc(3);
     header.writeUIntLE(block.length << 3, 0, 3);
     parts.push(header, block);
@@ -93,18 +93,19 @@ export function splitPlainBytesFromFrame(
   joinedBytes: Buffer,
   [plainBytes, restBytes]: readonly [number, number],
 ): { readonly plain: Buffer; readonly frame: Buffer } | undefined {
-  let at = JOINED_HEADER.length;
-  if (!JOINED_HEADER.equals(joinedBytes.subarray(0, at))) return undefined;
+  let offset = JOINED_HEADER.length;
+  if (!JOINED_HEADER.equals(joinedBytes.subarray(0, offset))) return undefined;
   const blocks: Buffer[] = [];
   for (let bytesLeft = plainBytes; bytesLeft > 0; bytesLeft -= MAX_BLOCK) {
     const size = Math.min(bytesLeft, MAX_BLOCK);
-    if (at + 3 + size > joinedBytes.length || joinedBytes.readUIntLE(at, 3) !== size << 3) return undefined;
-    blocks.push(joinedBytes.subarray(at + 3, (at += 3 + size)));
+    if (offset + 3 + size > joinedBytes.length || joinedBytes.readUIntLE(offset, 3) !== size << 3)
+      return undefined;
+    blocks.push(joinedBytes.subarray(offset + 3, (offset += 3 + size)));
   }
   // The descriptor 0x80 declares a four-byte content size.
   const header = Buffer.from([...MAGIC, 0x80, WINDOW, 0, 0, 0, 0]);
   header.writeUInt32LE(restBytes, JOINED_HEADER.length);
-  return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joinedBytes.subarray(at)]) };
+  return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joinedBytes.subarray(offset)]) };
 }
 
 /** Buffers up to this size may come from Node's shared pool and must not be detached. */

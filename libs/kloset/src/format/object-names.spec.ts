@@ -6,7 +6,7 @@ import {
   deletionListName,
   epochId,
   epochName,
-  idBetween,
+  generateIdBetween,
   isBackdatedId,
   markerName,
   newBackdatedId,
@@ -18,7 +18,7 @@ import {
   timestampPrefix,
   STORE_FILE,
   tableName,
-  timeOfId,
+  parseIdTime,
 } from './object-names.ts';
 
 const TIME = new Date('2026-05-01T02:03:04.005Z');
@@ -36,7 +36,7 @@ describe('a backdated snapshot id', () => {
       isBackdatedId(newTimestampedId(TIME)),
       isBackdatedId(newTimestampedId(new Date(0))),
     ]).toEqual([true, false, false]);
-    expect(timeOfId(aside).toISOString()).toBe('0026-05-01T02:03:04.005Z');
+    expect(parseIdTime(aside).toISOString()).toBe('0026-05-01T02:03:04.005Z');
   });
 });
 
@@ -45,10 +45,10 @@ describe('an id between two ids of the same millisecond', () => {
     // Start in the middle of the range. A random id could run out of space on one side.
     const ids = [`${timestampPrefix(newTimestampedId(TIME))}80000000`];
     for (let i = 0; i < 20; i++) {
-      ids.push(idBetween(ids.at(-1), undefined)!);
-      ids.unshift(idBetween(undefined, ids[0])!);
+      ids.push(generateIdBetween(ids.at(-1), undefined)!);
+      ids.unshift(generateIdBetween(undefined, ids[0])!);
     }
-    const middle = idBetween(ids[3], ids[4])!;
+    const middle = generateIdBetween(ids[3], ids[4])!;
     ids.splice(4, 0, middle);
     expect(ids.every(isId)).toBe(true);
     expect(ids).toEqual([...ids].sort());
@@ -58,10 +58,10 @@ describe('an id between two ids of the same millisecond', () => {
 
   it('is undefined if no id is free between them', () => {
     const stamp = timestampPrefix(newTimestampedId(TIME));
-    expect(idBetween(`${stamp}ffffffff`, undefined)).toBeUndefined();
-    expect(idBetween(undefined, `${stamp}00000000`)).toBeUndefined();
-    expect(idBetween(`${stamp}00000007`, `${stamp}00000008`)).toBeUndefined();
-    expect(idBetween(`${stamp}00000007`, `${stamp}00000009`)).toBe(`${stamp}00000008`);
+    expect(generateIdBetween(`${stamp}ffffffff`, undefined)).toBeUndefined();
+    expect(generateIdBetween(undefined, `${stamp}00000000`)).toBeUndefined();
+    expect(generateIdBetween(`${stamp}00000007`, `${stamp}00000008`)).toBeUndefined();
+    expect(generateIdBetween(`${stamp}00000007`, `${stamp}00000009`)).toBe(`${stamp}00000008`);
   });
 });
 
@@ -154,7 +154,7 @@ describe('an id', () => {
         const [one, other] = [newTimestampedId(a), newTimestampedId(b)];
         if (a < b) expect(one < other).toBe(true);
         if (a > b) expect(one > other).toBe(true);
-        expect(timeOfId(one)).toEqual(a);
+        expect(parseIdTime(one)).toEqual(a);
       }),
     );
     expect(newTimestampedId(new Date('2026-11-24T19:31:45.123Z'))).toMatch(

@@ -117,23 +117,23 @@ export function isJoinedId(id: string): boolean {
  * @param last the id of the last segment in the joined object
  * @param digits distinguish joined objects that end with the same segment
  */
-export function joinedId(last: string, digits: string): string {
+export function buildJoinedId(last: string, digits: string): string {
   return `${timestampPrefix(last)}${digits}${JOINED_SUFFIX}`;
 }
 
 /** Returns the random suffix of a change-log id. */
-export function suffixOfId(id: string): string {
+export function getIdSuffix(id: string): string {
   return id.replace(JOINED_SUFFIX, '').slice(-DIGITS);
 }
 
 /** Returns the id of the segment in a change-log object. It differs from the object's id only for a recent segment. */
-export function segmentIdOf(id: string): string {
+export function getSegmentId(id: string): string {
   return id.startsWith('0-recent/') ? id.slice(id.lastIndexOf('/') + '/0000-'.length) : id;
 }
 
 /** Returns the prefix shared by all ids of the same hour. */
-export function hourOfId(id: string): string {
-  return segmentIdOf(id).slice(0, 'YYYYMMDDtHH'.length);
+export function getIdHour(id: string): string {
+  return getSegmentId(id).slice(0, 'YYYYMMDDtHH'.length);
 }
 
 /** The cache entry for the summaries of a cluster's snapshots. It exists only in the local cache. */
@@ -225,8 +225,10 @@ export function newTimestampedId(time: Date): string {
 }
 
 /** Returns the timestamp in an id. */
-export function timeOfId(id: string): Date {
-  return new Date(segmentIdOf(id).replace(/^(....)(..)(..)t(..)(..)(..)(...)z-.*$/, '$1-$2-$3T$4:$5:$6.$7Z'));
+export function parseIdTime(id: string): Date {
+  return new Date(
+    getSegmentId(id).replace(/^(....)(..)(..)t(..)(..)(..)(...)z-.*$/, '$1-$2-$3T$4:$5:$6.$7Z'),
+  );
 }
 
 const DIGITS = 8;
@@ -257,13 +259,16 @@ export function timestampPrefix(id: string): string {
  *
  * @returns undefined if no id is free between them
  */
-export function idBetween(after: string | undefined, before: string | undefined): string | undefined {
-  const low = after === undefined ? -1 : parseSuffix(after);
-  const high = before === undefined ? 16 ** DIGITS : parseSuffix(before);
-  const available = Math.min(high - low - 1, STEP);
-  if (available < 1) return undefined;
+export function generateIdBetween(after: string | undefined, before: string | undefined): string | undefined {
+  const lowerBound = after === undefined ? -1 : parseSuffix(after);
+  const upperBound = before === undefined ? 16 ** DIGITS : parseSuffix(before);
+  const availableCount = Math.min(upperBound - lowerBound - 1, STEP);
+  if (availableCount < 1) return undefined;
   // Stay close to the given id, to leave the rest of the range for later ids.
-  const digits = after === undefined ? high - 1 - randomInt(available) : low + 1 + randomInt(available);
+  const digits =
+    after === undefined
+      ? upperBound - 1 - randomInt(availableCount)
+      : lowerBound + 1 + randomInt(availableCount);
   return timestampPrefix((after ?? before)!) + digits.toString(16).padStart(DIGITS, '0');
 }
 

@@ -98,10 +98,10 @@ export function decodeTable(plaintext: Uint8Array): TableSection[] {
 /** Encodes rows `[from, to)` of `rows`, which are in revision order. */
 export function encodeColumns(rows: RowColumns, from: number, to: number): Uint8Array {
   const writer = new ByteWriter((to - from) * 28 + 16);
-  let previous = 0;
+  let previousRevision = 0;
   for (let i = from; i < to; i++) {
-    writer.varint(rows.main[i]! - previous);
-    previous = rows.main[i]!;
+    writer.varint(rows.main[i]! - previousRevision);
+    previousRevision = rows.main[i]!;
   }
   for (let i = from; i < to; i++) writer.varint(rows.sub[i]!);
   for (let i = from; i < to; i++) writer.varint(rows.length[i]! * 2 + rows.tombstone[i]!);
@@ -114,14 +114,14 @@ export function decodeColumns(section: TableSection): RowColumns {
   const reader = new ByteReader(section.columns, 'a table');
   const rows = newRowColumns(section.rows);
   rows.count = section.rows;
-  let main = 0;
-  for (let i = 0; i < section.rows; i++) rows.main[i] = main += reader.varint();
-  if (main > Number.MAX_SAFE_INTEGER) throw reader.malformedError('a row has a revision above 2^53');
+  let mainRevision = 0;
+  for (let i = 0; i < section.rows; i++) rows.main[i] = mainRevision += reader.varint();
+  if (mainRevision > Number.MAX_SAFE_INTEGER) throw reader.malformedError('a row has a revision above 2^53');
   for (let i = 0; i < section.rows; i++) rows.sub[i] = reader.u32Varint();
   for (let i = 0; i < section.rows; i++) {
-    const packed = reader.u32Varint();
-    rows.length[i] = packed >>> 1;
-    rows.tombstone[i] = packed & 1;
+    const packedValue = reader.u32Varint();
+    rows.length[i] = packedValue >>> 1;
+    rows.tombstone[i] = packedValue & 1;
   }
   for (let i = 0; i < section.rows; i++) rows.crc[i] = reader.u32();
   rows.hash.set(reader.raw(section.rows * 16));

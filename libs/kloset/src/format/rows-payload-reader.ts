@@ -1,5 +1,5 @@
 import {
-  keyValueSize,
+  computeKeyValueSize,
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
   writeKeyValue,
@@ -39,8 +39,8 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   const walk = new RowCursor(index);
   const { count } = walk;
   const flags = new Uint8Array(count);
-  const main = new Float64Array(count);
-  const sub = new Uint32Array(count);
+  const mainRevisions = new Float64Array(count);
+  const subRevisions = new Uint32Array(count);
   const create = new Float64Array(count);
   const version = new Float64Array(count);
   const lease: bigint[] = [];
@@ -51,8 +51,8 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     if (walk.isNewKey) keys.append(walk);
     keys.assignToRow(i);
     flags[i] = walk.flags;
-    main[i] = walk.main;
-    sub[i] = walk.sub;
+    mainRevisions[i] = walk.main;
+    subRevisions[i] = walk.sub;
     create[i] = walk.createRevision;
     version[i] = walk.version;
     lease.push(walk.lease);
@@ -60,47 +60,54 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   }
   if (values !== undefined && valueStart[count] !== values.length) throw valuesMismatchError();
 
-  const order = sortByRevision(main, sub);
+  const order = sortByRevision(mainRevisions, subRevisions);
   const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
-  const keyValueFields = (i: number) => {
-    const put = (flags[i]! & ~ROW_LEASE) === 0;
-    numbers.createRevision = put ? create[i]! : 0;
-    numbers.modRevision = put ? main[i]! : 0;
-    numbers.version = put ? version[i]! : 0;
+  const readKeyValueFields = (i: number) => {
+    const isPut = (flags[i]! & ~ROW_LEASE) === 0;
+    numbers.createRevision = isPut ? create[i]! : 0;
+    numbers.modRevision = isPut ? mainRevisions[i]! : 0;
+    numbers.version = isPut ? version[i]! : 0;
     numbers.lease = lease[i]!;
     return numbers;
   };
-  const keySizeOf = (i: number) => (flags[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
-  const valueSizeOf = (i: number) => valueStart[i + 1]! - valueStart[i]!;
-  const valueOf = (i: number) => {
+  const getKeySize = (i: number) => (flags[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
+  const getValueSize = (i: number) => valueStart[i + 1]! - valueStart[i]!;
+  const getValue = (i: number) => {
     if (values === undefined) throw new RangeError('the values of this chunk were not read');
     return values.subarray(valueStart[i], valueStart[i + 1]);
   };
   return {
     count,
-    main: (row) => main[order[row]!]!,
-    sub: (row) => sub[order[row]!]!,
+    main: (row) => mainRevisions[order[row]!]!,
+    sub: (row) => subRevisions[order[row]!]!,
     isTombstone: (row) => (flags[order[row]!]! & ROW_TOMBSTONE) !== 0,
     userKey: (row) => (flags[order[row]!]! & ROW_RAW ? undefined : keys.keyOfRow(order[row]!)),
     lease: (row) => lease[order[row]!]!,
-    valueSize: (row) => valueSizeOf(order[row]!),
-    value: (row) => valueOf(order[row]!),
-    keySize: (row) => keySizeOf(order[row]!),
+    valueSize: (row) => getValueSize(order[row]!),
+    value: (row) => getValue(order[row]!),
+    keySize: (row) => getKeySize(order[row]!),
     size(row) {
       const i = order[row]!;
-      if (flags[i]! & ROW_RAW) return keySizeOf(i) + valueSizeOf(i);
-      return keySizeOf(i) + keyValueSize(keyValueFields(i), keys.size(i), valueSizeOf(i));
+      if (flags[i]! & ROW_RAW) return getKeySize(i) + getValueSize(i);
+      return getKeySize(i) + computeKeyValueSize(readKeyValueFields(i), keys.size(i), getValueSize(i));
     },
     write(row, output, offset) {
       const i = order[row]!;
-      const at =
-        offset + writeRevisionKey(output, offset, main[i]!, sub[i]!, (flags[i]! & ROW_TOMBSTONE) !== 0);
-      const value = valueOf(i);
+      const writeOffset =
+        offset +
+        writeRevisionKey(
+          output,
+          offset,
+          mainRevisions[i]!,
+          subRevisions[i]!,
+          (flags[i]! & ROW_TOMBSTONE) !== 0,
+        );
+      const value = getValue(i);
       if (flags[i]! & ROW_RAW) {
-        output.set(value, at);
-        return at + value.length;
+        output.set(value, writeOffset);
+        return writeOffset + value.length;
       }
-      return writeKeyValue(output, at, keys.keyOfRow(i), keyValueFields(i), value);
+      return writeKeyValue(output, writeOffset, keys.keyOfRow(i), readKeyValueFields(i), value);
     },
   };
 }
@@ -108,18 +115,19 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
 /** Returns the row indexes sorted by revision. */
 function sortByRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
   const count = main.length;
-  let [first, last, subs] = [Infinity, 0, 1];
+  let [firstRevision, lastRevision, subRevisionCount] = [Infinity, 0, 1];
   for (let i = 0; i < count; i++) {
-    first = Math.min(first, main[i]!);
-    last = Math.max(last, main[i]!);
-    subs = Math.max(subs, sub[i]! + 1);
+    firstRevision = Math.min(firstRevision, main[i]!);
+    lastRevision = Math.max(lastRevision, main[i]!);
+    subRevisionCount = Math.max(subRevisionCount, sub[i]! + 1);
   }
   const order = new Uint32Array(count);
-  if ((last - first + 1) * subs * count > Number.MAX_SAFE_INTEGER)
+  if ((lastRevision - firstRevision + 1) * subRevisionCount * count > Number.MAX_SAFE_INTEGER)
     return order.map((_, i) => i).sort((a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!);
   // Pack revision and index into one number, because sorting without a comparator is five times faster.
   const numbers = new Float64Array(count);
-  for (let i = 0; i < count; i++) numbers[i] = ((main[i]! - first) * subs + sub[i]!) * count + i;
+  for (let i = 0; i < count; i++)
+    numbers[i] = ((main[i]! - firstRevision) * subRevisionCount + sub[i]!) * count + i;
   numbers.sort();
   for (let i = 0; i < count; i++) order[i] = numbers[i]! % count;
   return order;
@@ -147,16 +155,16 @@ class ExpandedKeys {
 
   /** Appends the current key of `walk`: the prefix shared with the previous key, then its own suffix. */
   append(walk: RowCursor): void {
-    const { shared } = walk;
+    const { shared: sharedLength } = walk;
     const start = this.#end;
-    const end = start + shared + walk.restSize;
+    const end = start + sharedLength + walk.restSize;
     if (end > this.#bytes.length) {
       const grownBytes = new Uint8Array(Math.max(end, this.#bytes.length * 2));
       grownBytes.set(this.#bytes);
       this.#bytes = grownBytes;
     }
-    this.#bytes.copyWithin(start, this.#lastStart, this.#lastStart + shared);
-    walk.writeKeySuffix(this.#bytes, start + shared);
+    this.#bytes.copyWithin(start, this.#lastStart, this.#lastStart + sharedLength);
+    walk.writeKeySuffix(this.#bytes, start + sharedLength);
     this.#lastStart = start;
     this.#end = end;
   }
@@ -292,15 +300,15 @@ export class RowCursor {
    * prefix
    */
   advanceKey(key: Uint8Array, size: number): number {
-    const { shared, restSize } = this;
-    const [rests, start] = [this.#rests, this.#restAt];
-    const maxLength = Math.min(size - shared, restSize);
+    const { shared: sharedLength, restSize } = this;
+    const [keySuffixes, start] = [this.#rests, this.#restAt];
+    const maxLength = Math.min(size - sharedLength, restSize);
     let i = 0;
-    while (i < maxLength && key[shared + i] === rests[start + i]) i++;
-    const commonLength = shared + i;
-    if (i < maxLength ? rests[start + i]! < key[commonLength]! : commonLength < size)
+    while (i < maxLength && key[sharedLength + i] === keySuffixes[start + i]) i++;
+    const commonLength = sharedLength + i;
+    if (i < maxLength ? keySuffixes[start + i]! < key[commonLength]! : commonLength < size)
       throw this.#reader.malformedError('its keys are not in order');
-    for (; i < restSize; i++) key[shared + i] = rests[start + i]!;
+    for (; i < restSize; i++) key[sharedLength + i] = keySuffixes[start + i]!;
     return commonLength;
   }
 
@@ -324,13 +332,14 @@ export class RowCursor {
       if (this.#keyBytesLeft < 0)
         throw this.#reader.malformedError('its keys expand to more than a chunk can hold');
     }
-    const main = (this.main = this.#base + this.#mains.varint());
-    if (main > Number.MAX_SAFE_INTEGER) throw this.#reader.malformedError('a row has a revision above 2^53');
+    const mainRevision = (this.main = this.#base + this.#mains.varint());
+    if (mainRevision > Number.MAX_SAFE_INTEGER)
+      throw this.#reader.malformedError('a row has a revision above 2^53');
     this.sub = this.#subs.u32Varint();
     this.createRevision = 0;
     this.version = 0;
     if ((flags & ~ROW_LEASE) === 0) {
-      this.createRevision = main - this.#creates.varint();
+      this.createRevision = mainRevision - this.#creates.varint();
       this.version = this.#versions.varint();
       if (this.createRevision <= 0) throw this.#reader.malformedError('a key was created before revision 1');
     }

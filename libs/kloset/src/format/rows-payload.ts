@@ -1,5 +1,5 @@
 import {
-  emptyFields,
+  createEmptyFields,
   isRevisionKey,
   parseCanonicalKeyValue,
   readMainRevision,
@@ -64,34 +64,34 @@ export function encodeRowsPayload(
   rows: RawRows,
   allocate: (bytes: number) => Uint8Array = (bytes) => Buffer.allocUnsafe(bytes),
 ): PayloadSections {
-  const parsed = parseRows(rows);
+  const parsedRows = parseRows(rows);
   // Latin-1 strings compare as bytes do, and engines sort strings fast.
-  parsed.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.main - b.main || a.sub - b.sub));
+  parsedRows.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.main - b.main || a.sub - b.sub));
 
-  const base = parsed.reduce((low, row) => Math.min(low, row.main), Number.MAX_SAFE_INTEGER);
-  const flags = new ByteWriter(parsed.length);
-  const prefix = new ByteWriter(parsed.length);
-  const suffix = new ByteWriter(parsed.length);
-  const keys = new ByteWriter(parsed.length * 32);
-  const main = new ByteWriter(parsed.length * 3);
-  const sub = new ByteWriter(parsed.length);
-  const create = new ByteWriter(parsed.length * 3);
-  const version = new ByteWriter(parsed.length);
+  const base = parsedRows.reduce((low, row) => Math.min(low, row.main), Number.MAX_SAFE_INTEGER);
+  const flags = new ByteWriter(parsedRows.length);
+  const prefix = new ByteWriter(parsedRows.length);
+  const suffix = new ByteWriter(parsedRows.length);
+  const keys = new ByteWriter(parsedRows.length * 32);
+  const mainRevisions = new ByteWriter(parsedRows.length * 3);
+  const subRevisions = new ByteWriter(parsedRows.length);
+  const create = new ByteWriter(parsedRows.length * 3);
+  const version = new ByteWriter(parsedRows.length);
   const lease = new ByteWriter(16);
-  const lengths = new ByteWriter(parsed.length * 2);
-  const values = allocate(parsed.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
+  const lengths = new ByteWriter(parsedRows.length * 2);
+  const values = allocate(parsedRows.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
 
-  let previous: Uint8Array = new Uint8Array(0);
+  let previousKey: Uint8Array = new Uint8Array(0);
   let filledBytes = 0;
-  for (const row of parsed) {
+  for (const row of parsedRows) {
     flags.u8(row.flags);
-    const shared = sharedPrefixLength(previous, row.keyBytes);
-    prefix.varint(shared);
-    suffix.varint(row.keyBytes.length - shared);
-    keys.raw(row.keyBytes.subarray(shared));
-    previous = row.keyBytes;
-    main.varint(row.main - base);
-    sub.varint(row.sub);
+    const sharedLength = computeSharedPrefixLength(previousKey, row.keyBytes);
+    prefix.varint(sharedLength);
+    suffix.varint(row.keyBytes.length - sharedLength);
+    keys.raw(row.keyBytes.subarray(sharedLength));
+    previousKey = row.keyBytes;
+    mainRevisions.varint(row.main - base);
+    subRevisions.varint(row.sub);
     if (row.flags === 0 || row.flags === ROW_LEASE) {
       create.varint(row.sinceCreate);
       version.varint(row.version);
@@ -103,10 +103,21 @@ export function encodeRowsPayload(
     filledBytes += size;
   }
 
-  const index = new ByteWriter(parsed.length * 64)
-    .varint(parsed.length)
-    .varint(parsed.length === 0 ? 0 : base);
-  for (const column of [flags, prefix, suffix, keys, main, sub, create, version, lease, lengths]) {
+  const index = new ByteWriter(parsedRows.length * 64)
+    .varint(parsedRows.length)
+    .varint(parsedRows.length === 0 ? 0 : base);
+  for (const column of [
+    flags,
+    prefix,
+    suffix,
+    keys,
+    mainRevisions,
+    subRevisions,
+    create,
+    version,
+    lease,
+    lengths,
+  ]) {
     index.lengthPrefixed(column.finish());
   }
   return { index: index.finish(), values };
@@ -115,16 +126,16 @@ export function encodeRowsPayload(
 function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
   const parsedRows: ParsedRow[] = [];
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const fields = emptyFields();
-  let at = 0;
+  const fields = createEmptyFields();
+  let offset = 0;
   for (let i = 0; i < lengths.length; i++) {
     const keySize = tombstones[i] ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-    const valueStart = at + keySize;
-    const end = at + lengths[i]!;
-    if (!isRevisionKey(bytes, at, valueStart)) throw new RangeError('a row has no revision key');
+    const valueStart = offset + keySize;
+    const end = offset + lengths[i]!;
+    if (!isRevisionKey(bytes, offset, valueStart)) throw new RangeError('a row has no revision key');
     const row: ParsedRow = {
-      main: readMainRevision(bytes, at),
-      sub: readSubRevision(bytes, at),
+      main: readMainRevision(bytes, offset),
+      sub: readSubRevision(bytes, offset),
       flags: tombstones[i] ? ROW_TOMBSTONE : 0,
       key: '',
       keyBytes: bytes.subarray(0, 0),
@@ -147,7 +158,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
       row.flags |= ROW_RAW;
     }
     parsedRows.push(row);
-    at = end;
+    offset = end;
   }
   return parsedRows;
 }
@@ -156,7 +167,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
  * Whether the columns can represent the row exactly: a tombstone has only a key, and a put has its own
  * revision as mod_revision.
  */
-function fitsColumns(row: ParsedRow, fields: ReturnType<typeof emptyFields>): boolean {
+function fitsColumns(row: ParsedRow, fields: ReturnType<typeof createEmptyFields>): boolean {
   if (row.flags & ROW_TOMBSTONE) {
     return (
       fields.createRevision === 0 &&
@@ -173,13 +184,13 @@ function fitsColumns(row: ParsedRow, fields: ReturnType<typeof emptyFields>): bo
  * Returns the length of the common prefix, up to `maxLength`.
  * @param from the number of leading bytes that are already known to be equal
  */
-export function sharedPrefixLength(
+export function computeSharedPrefixLength(
   a: Uint8Array,
   b: Uint8Array,
   maxLength = Math.min(a.length, b.length),
   from = 0,
 ): number {
-  let shared = from;
-  while (shared < maxLength && a[shared] === b[shared]) shared++;
-  return shared;
+  let sharedLength = from;
+  while (sharedLength < maxLength && a[sharedLength] === b[sharedLength]) sharedLength++;
+  return sharedLength;
 }

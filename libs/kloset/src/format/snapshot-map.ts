@@ -63,18 +63,18 @@ const MAX_CHUNK_ROWS = 1 << 20;
 export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly NeededObject[]): Uint8Array {
   const indexByDigest = new Map(neededObjects.map((object, i) => [object.digest, i]));
   const table = new Map(map.tables.map((each, i) => [each.digest, i]));
-  const indexOf = (digest: string, among = indexByDigest): number => {
+  const getDigestIndex = (digest: string, among = indexByDigest): number => {
     const index = among.get(digest);
     if (index === undefined) throw new RangeError(`object ${digest} is not among those the snapshot needs`);
     return index;
   };
   const writer = new ByteWriter(1024).u8(VERSION).varint(map.tables.length);
-  for (const each of map.tables) writer.varint(indexOf(each.digest));
+  for (const tableEntry of map.tables) writer.varint(getDigestIndex(tableEntry.digest));
   writer.varint(map.rowChunks.length);
   for (const chunk of map.rowChunks) {
     writer
-      .varint(indexOf(chunk.digest))
-      .varint(indexOf(chunk.table, table))
+      .varint(getDigestIndex(chunk.digest))
+      .varint(getDigestIndex(chunk.table, table))
       .varint(chunk.section)
       .varint(chunk.rows)
       .varint(chunk.plainBytes)
@@ -84,7 +84,7 @@ export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly Need
     else writer.u8(1).raw(chunk.live);
   }
   writer.varint(map.bucketChunks.length);
-  for (const each of map.bucketChunks) writer.varint(indexOf(each.digest));
+  for (const bucketChunk of map.bucketChunks) writer.varint(getDigestIndex(bucketChunk.digest));
   return writer.finish();
 }
 
@@ -124,7 +124,7 @@ export function decodeSnapshotMap(
     const plainBytes = reader.varint();
     const firstMain = reader.varint();
     const firstSub = reader.varint();
-    const live = readLiveMap(reader, rows);
+    const liveMap = readLiveMap(reader, rows);
     return {
       digest: object.digest,
       objectSize: object.size,
@@ -134,7 +134,7 @@ export function decodeSnapshotMap(
       plainBytes,
       firstMain,
       firstSub,
-      live,
+      live: liveMap,
     };
   });
   const bucketChunks = Array.from({ length: readObjectCount(1) }, () => readNeededObject('chunk'));

@@ -207,13 +207,13 @@ export function decodeSummary(plaintext: Uint8Array): SnapshotSummary {
       advice: 'Use a newer etcd-kloset for this store.',
     });
   }
-  const parsed = summarySchema.safeParse(json);
-  if (!parsed.success) {
-    const first = parsed.error.issues[0];
+  const parseResult = summarySchema.safeParse(json);
+  if (!parseResult.success) {
+    const firstIssue = parseResult.error.issues[0];
     throw new KlosetStoreError(
       'object.malformed',
-      `the summary of a snapshot is invalid: ${first?.path.join('.') ?? ''} ${first?.message ?? ''}`,
+      `the summary of a snapshot is invalid: ${firstIssue?.path.join('.') ?? ''} ${firstIssue?.message ?? ''}`,
     );
   }
-  return parsed.data;
+  return parseResult.data;
 }

@@ -7,7 +7,7 @@ import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { verifySignedObject, parseSignedObject } from '../objects/signed-object.ts';
-import { type MasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { deriveAnnouncingKey } from '../keys/derivations.ts';
 import type { KeyRing } from '../keys/key-ring.ts';
 import { readObject } from '../store/read-object.ts';
@@ -39,23 +39,27 @@ export interface Announcement extends AnnouncementFields {
 const MAX_ANNOUNCEMENT_BYTES = 65_536;
 
 export function buildAnnouncement(bundle: MasterBundle, epoch: number): AnnouncementFields {
-  const begins = bundle.epochs.find((each) => each.epoch === epoch)!.created;
-  const keeperPublicKey = Buffer.from(ownerRing(bundle).keeperPublicKey(epoch)).toString('base64url');
+  const epochStart = bundle.epochs.find((each) => each.epoch === epoch)!.created;
+  const keeperPublicKey = Buffer.from(createOwnerRing(bundle).keeperPublicKey(epoch)).toString('base64url');
   const { dataPrivateKey } = bundle.epochs.find((each) => each.epoch === epoch - 1)!;
   const signature = signInContext(
     deriveAnnouncingKey(bundle.storeSecret, dataPrivateKey),
-    announcementContext(bundle, epoch),
-    signedBytes({ begins, keeperPublicKey }),
+    buildAnnouncementContext(bundle, epoch),
+    buildSignedBytes({ begins: epochStart, keeperPublicKey }),
   );
-  return { begins, keeperPublicKey, ownerSignature: Buffer.from(signature).toString('base64url') };
+  return {
+    begins: epochStart,
+    keeperPublicKey,
+    ownerSignature: Buffer.from(signature).toString('base64url'),
+  };
 }
 
 /** The context has no cluster, so one signature is valid in `epochs/` and in every cluster folder. */
-function announcementContext({ store }: Pick<KeyRing, 'store'>, epoch: number): ObjectContext {
+function buildAnnouncementContext({ store }: Pick<KeyRing, 'store'>, epoch: number): ObjectContext {
   return { format: FORMAT_VERSION, store, kind: 'announcement', id: epochId(epoch), epoch: epoch - 1 };
 }
 
-const signedBytes = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Array =>
+const buildSignedBytes = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Array =>
   Buffer.from(`${begins} ${keeperPublicKey}`);
 
 /** @param before the keys of the previous epoch */
@@ -64,7 +68,7 @@ export function isSignedByOwner(before: KeyRing, epoch: number, fields: Announce
   if (key === undefined || fields.ownerSignature === undefined) return false;
   try {
     const signature = Buffer.from(fields.ownerSignature, 'base64url');
-    verifySignature(key, announcementContext(before, epoch), signedBytes(fields), signature);
+    verifySignature(key, buildAnnouncementContext(before, epoch), buildSignedBytes(fields), signature);
     return true;
   } catch (error) {
     if (error instanceof KlosetStoreError) return false;
@@ -73,11 +77,15 @@ export function isSignedByOwner(before: KeyRing, epoch: number, fields: Announce
 }
 
 /** Returns the owner's key ring as it was in an earlier epoch. */
-export function ringAtEpoch(bundle: MasterBundle, current: number): KeyRing {
-  return ownerRing({ ...bundle, current, epochs: bundle.epochs.filter(({ epoch }) => epoch <= current) });
+export function createKeyRingAtEpoch(bundle: MasterBundle, current: number): KeyRing {
+  return createOwnerRing({
+    ...bundle,
+    current,
+    epochs: bundle.epochs.filter(({ epoch }) => epoch <= current),
+  });
 }
 
-export const announcementKind = (epoch: number) =>
+export const buildAnnouncementKind = (epoch: number) =>
   ({ magic: 'KLM', kind: 'epoch', id: epochId(epoch) }) as const;
 
 /**
@@ -97,7 +105,7 @@ export async function readAnnouncement(
       const { epoch: signingEpoch, body } = verifySignedObject(
         before,
         undefined,
-        announcementKind(epoch),
+        buildAnnouncementKind(epoch),
         bytes,
         name,
       );
@@ -137,11 +145,12 @@ export async function readEpochStartTimes(
     if (fields !== undefined) startsByEpoch.set(epoch, fields.begins);
   }
   // A later rotation ends the overlap of an earlier one, so no epoch begins after its successor.
-  let next: string | undefined;
+  let nextEpochStart: string | undefined;
   for (const epoch of [...startsByEpoch.keys()].sort((a, b) => b - a)) {
-    const begins = startsByEpoch.get(epoch)!;
-    if (next === undefined || Date.parse(begins) < Date.parse(next)) next = begins;
-    startsByEpoch.set(epoch, next);
+    const epochStart = startsByEpoch.get(epoch)!;
+    if (nextEpochStart === undefined || Date.parse(epochStart) < Date.parse(nextEpochStart))
+      nextEpochStart = epochStart;
+    startsByEpoch.set(epoch, nextEpochStart);
   }
   return startsByEpoch;
 }
@@ -169,7 +178,7 @@ async function findAnnouncementMismatch(
   bundle: MasterBundle,
   epoch: number,
 ): Promise<'owner' | 'unverified' | undefined> {
-  const announcement = await readAnnouncement(store, ringAtEpoch(bundle, epoch - 1), epoch);
+  const announcement = await readAnnouncement(store, createKeyRingAtEpoch(bundle, epoch - 1), epoch);
   if (announcement === undefined || announcement === 'damaged') return undefined;
   if (announcement === 'another') return 'unverified';
   if (announcement.keeperPublicKey === buildAnnouncement(bundle, epoch).keeperPublicKey) return undefined;
@@ -216,7 +225,11 @@ export async function findNextEpochAnnouncer(
   store: Store,
   bundle: MasterBundle,
 ): Promise<'owner' | 'unverified' | undefined> {
-  const announcement = await readAnnouncement(store, ringAtEpoch(bundle, bundle.current), bundle.current + 1);
+  const announcement = await readAnnouncement(
+    store,
+    createKeyRingAtEpoch(bundle, bundle.current),
+    bundle.current + 1,
+  );
   if (announcement === undefined || typeof announcement === 'string') return undefined;
   return announcement.isByOwner ? 'owner' : 'unverified';
 }

@@ -62,11 +62,11 @@ async function requireNoLaterEpochInStore(
   ring: KeyRing,
   warn: (sentence: string) => void,
 ): Promise<void> {
-  const next = ring.epoch + 1;
-  const announcement = await readAnnouncement(store, ring, next);
+  const nextEpoch = ring.epoch + 1;
+  const announcement = await readAnnouncement(store, ring, nextEpoch);
   if (announcement === undefined || typeof announcement === 'string') return;
   if (!isAnnouncementTrusted(ring, announcement)) {
-    warn(unsignedAnnouncementWarning(epochName(next)));
+    warn(formatUnsignedAnnouncementWarning(epochName(nextEpoch)));
     return;
   }
   const now = await store.storage.now();
@@ -81,7 +81,7 @@ function isAnnouncementTrusted(ring: KeyRing, { isByOwner }: Pick<Announcement, 
 }
 
 /** The warning for an announcement that only the maintenance key signed. */
-export function unsignedAnnouncementWarning(name: string): string {
+export function formatUnsignedAnnouncementWarning(name: string): string {
   return `${name} announces a key rotation, but no owner signed it, so it is ignored. Either an owner rotated the keys with an earlier release, or a maintenance key was stolen. An owner should run \`etcd-kloset keys rotate\`.`;
 }
 
@@ -126,22 +126,24 @@ export async function requireCurrentEpoch(
   { epochs, isFirstSnapshot = false, begun, now, warn }: EpochCheck,
 ): Promise<void> {
   const { ring, id } = cluster;
-  const next = ring.epoch + 1;
-  if (!epochs.includes(epochId(next)))
+  const nextEpoch = ring.epoch + 1;
+  if (!epochs.includes(epochId(nextEpoch)))
     return isFirstSnapshot ? requireNoLaterEpochInStore(cluster.store, ring, warn) : undefined;
   const warnIgnored = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };
-  const marker = (await readMarkers(cluster, 'epoch', [epochId(next)], warnIgnored)).get(epochId(next));
+  const marker = (await readMarkers(cluster, 'epoch', [epochId(nextEpoch)], warnIgnored)).get(
+    epochId(nextEpoch),
+  );
   if (marker === undefined) return;
   // Accept only an announcement signed in our own epoch, because older keys may be stolen.
   const fields =
     marker.epoch === ring.epoch ? announcementSchema.safeParse({ ...marker, format: 1 }).data : undefined;
   if (
     fields === undefined ||
-    !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, next, fields) })
+    !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, nextEpoch, fields) })
   ) {
-    warn(unsignedAnnouncementWarning(markerName(id, 'epoch', epochId(next))));
+    warn(formatUnsignedAnnouncementWarning(markerName(id, 'epoch', epochId(nextEpoch))));
     return;
   }
   requireKeysValid(ring, fields.begins, { begun, now, warn });
@@ -157,28 +159,28 @@ function requireKeysValid(
   { begun, now, warn }: Omit<EpochCheck, 'epochs'>,
 ): void {
   const end = new Date(begins);
-  const next = ring.epoch + 1;
-  const rotated = `the keys of this store were rotated from epoch ${ring.epoch} to epoch ${next}`;
+  const nextEpoch = ring.epoch + 1;
+  const rotationMessage = `the keys of this store were rotated from epoch ${ring.epoch} to epoch ${nextEpoch}`;
   if (now < end) {
     warn(
-      `${rotated}. This ${describeRole(ring.role)} key is valid until ${end.toISOString()}: ${renewalAdvice(ring)}`,
+      `${rotationMessage}. This ${describeRole(ring.role)} key is valid until ${end.toISOString()}: ${formatRenewalAdvice(ring)}`,
     );
     return;
   }
   if (begun < end && now.getTime() < end.getTime() + COMMIT_GRACE_MS) {
     warn(
-      `${rotated} while this backup was running. The backup is valid, but the next one needs a new key: ${renewalAdvice(ring)}`,
+      `${rotationMessage} while this backup was running. The backup is valid, but the next one needs a new key: ${formatRenewalAdvice(ring)}`,
     );
     return;
   }
   const outcomeText = ring.role === 'keeper' ? 'nothing was changed' : 'the old key can store nothing more';
-  throw new KlosetStoreError('key.ended', `${rotated} at ${end.toISOString()}; ${outcomeText}.`, {
-    advice: `${renewalAdvice(ring)[0]!.toUpperCase()}${renewalAdvice(ring).slice(1)}.`,
-    context: { epoch: ring.epoch, newest: next },
+  throw new KlosetStoreError('key.ended', `${rotationMessage} at ${end.toISOString()}; ${outcomeText}.`, {
+    advice: `${formatRenewalAdvice(ring)[0]!.toUpperCase()}${formatRenewalAdvice(ring).slice(1)}.`,
+    context: { epoch: ring.epoch, newest: nextEpoch },
   });
 }
 
-function renewalAdvice({ role, clusterOnly }: KeyRing): string {
+function formatRenewalAdvice({ role, clusterOnly }: KeyRing): string {
   if (role === 'owner') return 'ask another owner to add you again with `etcd-kloset keys add`';
   const clusterFlag = clusterOnly === undefined ? '' : ` --cluster ${JSON.stringify(clusterOnly.name)}`;
   return `ask the store's owner to create a new key with \`etcd-kloset keys ${describeRole(role)}${clusterFlag}\``;

@@ -2,7 +2,7 @@ import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { epochId, epochName, KEYS_PREFIX, markerName, parseObjectName } from '../format/object-names.ts';
-import { addEpoch, type MasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import {
   type Credential,
   createCredentialRing,
@@ -10,7 +10,7 @@ import {
   issueWriterCredential,
 } from '../keys/credential.ts';
 import {
-  epochOfKeyFile,
+  parseKeyFileEpoch,
   type KeyFileFor,
   keyFileName,
   type OwnerSecrets,
@@ -221,12 +221,12 @@ describe('concurrent key rotations', () => {
     await test.storage.put(KEYS_PREFIX + keyFileName('epoch-2', bytes), bytes);
     const begun = await open('alice');
     expect(begun.current).toBe(2);
-    const old = ownerRing(test.bundle);
+    const old = createOwnerRing(test.bundle);
     expect(await canWrite(old)).toBe(true);
     await rotateKeys(test.store, begun);
     expect((await open('alice')).epochs.slice(0, 2)).toEqual(lost.epochs);
     expect(await canWrite(old)).toBe(false);
-    expect(await canWrite(ownerRing(lost))).toBe(false);
+    expect(await canWrite(createOwnerRing(lost))).toBe(false);
   });
 });
 
@@ -343,7 +343,7 @@ describe('an epoch announcement', () => {
     const now = new Date();
     const rotated = await rotateKeys(test.store, begun);
     expect(await canWrite(old)).toBe(false);
-    expect(arrivedAfterEpochEnd(ownerRing(rotated), 1, new Date(+now + 90 * MINUTE))).toBe(true);
+    expect(arrivedAfterEpochEnd(createOwnerRing(rotated), 1, new Date(+now + 90 * MINUTE))).toBe(true);
     const begins = await readEpochStartTimes(test.store, [2, 3]);
     expect(begins.get(2)).toBe(begins.get(3));
   });
@@ -363,7 +363,7 @@ async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<vo
   const maintenanceRing = createCredentialRing(issueMaintenanceCredential(by));
   const id = epochId(by.current + 1);
   const { created = new Date(0).toISOString() } = next?.epochs.at(-1) ?? {};
-  const keeperPublicKey = next === undefined ? 'any' : ownerRing(next).keeperPublicKey(next.current);
+  const keeperPublicKey = next === undefined ? 'any' : createOwnerRing(next).keeperPublicKey(next.current);
   const words = { begins: created, keeperPublicKey: Buffer.from(keeperPublicKey).toString('base64url') };
   const body = Buffer.from(JSON.stringify({ format: 1, ...words }));
   const object = signObject(maintenanceRing, undefined, { magic: 'KLM', kind: 'epoch', id }, body);
@@ -465,7 +465,7 @@ describe('an announcement forged with a stolen maintenance key', () => {
     warned.length = 0;
     expect(await openOwnerKeys({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(again);
     expect(warned).toEqual([]);
-    expect(await canWrite(ownerRing(test.bundle))).toBe(false);
+    expect(await canWrite(createOwnerRing(test.bundle))).toBe(false);
   });
 
   it('is named in the error if it cannot be deleted', async () => {
@@ -521,7 +521,10 @@ describe('an epoch that an owner began with an earlier release', () => {
 it('a forgotten marker signed with a maintenance key of an ended epoch is ignored', async () => {
   const cluster = clusterByName(test.store, test.ring, 'prod');
   for (const kind of ['forgotten', 'pinned'] as const) await putMarker(cluster, kind, REPORT, {}, new Date());
-  const reader = (rotatedAt: Date) => ({ ...cluster, ring: ownerRing(addEpoch(test.bundle, rotatedAt)) });
+  const reader = (rotatedAt: Date) => ({
+    ...cluster,
+    ring: createOwnerRing(addEpoch(test.bundle, rotatedAt)),
+  });
   const [before, after] = [reader(new Date()), reader(new Date(Date.now() - MINUTE))];
   expect((await readMarkers(before, 'forgotten', [REPORT])).size).toBe(1);
   const refused: string[] = [];
@@ -536,8 +539,8 @@ it('a forgotten marker signed with a maintenance key of an ended epoch is ignore
 });
 
 it('the name of a key file shows whether it belongs to an epoch or to an owner', () => {
-  expect(epochOfKeyFile(keyFileName('epoch-12', Buffer.of()))).toBe(12);
+  expect(parseKeyFileEpoch(keyFileName('epoch-12', Buffer.of()))).toBe(12);
   for (const label of ['epoch-0', 'epoch-', 'epoch-1x', 'my-epoch-2']) {
-    expect(epochOfKeyFile(keyFileName(label, Buffer.of()))).toBeUndefined();
+    expect(parseKeyFileEpoch(keyFileName(label, Buffer.of()))).toBeUndefined();
   }
 });

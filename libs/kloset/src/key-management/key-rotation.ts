@@ -3,7 +3,7 @@ import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { epochId, epochName, markerName } from '../format/object-names.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { addEpoch, type MasterBundle } from '../keys/master-bundle.ts';
-import { KEY_FOLDER, keyFileName, labelOfEpoch, createEpochKeyFile } from '../keys/key-file.ts';
+import { KEY_FOLDER, keyFileName, formatEpochLabel, createEpochKeyFile } from '../keys/key-file.ts';
 import { clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { writeRootCopies } from '../open/root-file-copies.ts';
@@ -12,11 +12,11 @@ import { putObject } from '../store/read-object.ts';
 import { type KeyFile } from '../open/open-store.ts';
 import { type Store } from '../store/store.ts';
 import {
-  announcementKind,
+  buildAnnouncementKind,
   buildAnnouncement,
   isAnnounced,
   readAnnouncement,
-  ringAtEpoch,
+  createKeyRingAtEpoch,
 } from './epoch-announcements.ts';
 import { requireNewestEpoch } from './epoch-checks.ts';
 
@@ -68,19 +68,22 @@ export async function rotateKeys(
   await requireNewestEpoch(store, bundle);
   const { storage } = store;
   const now = await storage.now();
-  const next = addEpoch(bundle, new Date(now.getTime() + overlapMs));
-  const bytes = await createEpochKeyFile(next, createRemainingKeyFiles === undefined ? bundle : next);
-  const epochFile = { name: KEY_FOLDER + keyFileName(labelOfEpoch(next.current), bytes), bytes };
-  const keyFiles = [...((await createRemainingKeyFiles?.(next)) ?? []), epochFile];
-  for (const each of keyFiles) await storage.put(each.name, each.bytes, { signal });
-  const isOurs = await writeMissingAnnouncements(store, next);
-  if (isOurs) await announceToClusters(store, next, now, signal);
+  const rotatedBundle = addEpoch(bundle, new Date(now.getTime() + overlapMs));
+  const bytes = await createEpochKeyFile(
+    rotatedBundle,
+    createRemainingKeyFiles === undefined ? bundle : rotatedBundle,
+  );
+  const epochFile = { name: KEY_FOLDER + keyFileName(formatEpochLabel(rotatedBundle.current), bytes), bytes };
+  const keyFiles = [...((await createRemainingKeyFiles?.(rotatedBundle)) ?? []), epochFile];
+  for (const keyFile of keyFiles) await storage.put(keyFile.name, keyFile.bytes, { signal });
+  const isOwnAnnouncement = await writeMissingAnnouncements(store, rotatedBundle);
+  if (isOwnAnnouncement) await announceToClusters(store, rotatedBundle, now, signal);
   // If two owners both replaced a forged announcement, only reading it back shows which of them won.
-  if (!isOurs || !(await isAnnounced(store, next, next.current))) {
+  if (!isOwnAnnouncement || !(await isAnnounced(store, rotatedBundle, rotatedBundle.current))) {
     for (const { name } of keyFiles) await storage.delete(name, { signal });
     throw new KlosetStoreError(
       'store.conflict',
-      `another owner rotated the keys at the same time, and their key epoch ${next.current} is now in use`,
+      `another owner rotated the keys at the same time, and their key epoch ${rotatedBundle.current} is now in use`,
       {
         advice:
           'No action is needed, unless you wanted to revoke an owner. In that case, run the command again.',
@@ -88,7 +91,7 @@ export async function rotateKeys(
     );
   }
   await writeRootCopies(store, now);
-  return next;
+  return rotatedBundle;
 }
 
 /**
@@ -99,12 +102,12 @@ export async function rotateKeys(
  */
 async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Promise<boolean> {
   for (const { epoch } of bundle.epochs.slice(1)) {
-    const before = ringAtEpoch(bundle, epoch - 1);
+    const previousKeyRing = createKeyRingAtEpoch(bundle, epoch - 1);
     const fields = buildAnnouncement(bundle, epoch);
     const body = Buffer.from(JSON.stringify({ format: 1, ...fields }));
-    const object = signObject(before, undefined, announcementKind(epoch), body);
+    const object = signObject(previousKeyRing, undefined, buildAnnouncementKind(epoch), body);
     if ((await putObject(store, epochName(epoch), object)) === 'created') continue;
-    const announcement = await readAnnouncement(store, before, epoch);
+    const announcement = await readAnnouncement(store, previousKeyRing, epoch);
     if (announcement === undefined) continue;
     if (typeof announcement !== 'string' && announcement.isByOwner) {
       const isOfAnother = announcement.keeperPublicKey !== fields.keeperPublicKey;
@@ -149,7 +152,7 @@ async function announceToClusters(
   const epochs = bundle.epochs.slice(1).map(({ epoch }) => {
     return {
       id: epochId(epoch),
-      ring: ringAtEpoch(bundle, epoch - 1),
+      ring: createKeyRingAtEpoch(bundle, epoch - 1),
       fields: buildAnnouncement(bundle, epoch),
     };
   });

@@ -5,7 +5,7 @@ import { epochName, KEYS_PREFIX } from '../format/object-names.ts';
 import {
   requireKeyFileMatchesDigest,
   digestInKeyFileName,
-  epochOfKeyFile,
+  parseKeyFileEpoch,
   type NamedKeyFile,
   openKeyFiles,
   type OwnerSecrets,
@@ -16,7 +16,7 @@ import { type MasterBundle } from '../keys/master-bundle.ts';
 import { readCredentialFile } from '../keys/credential-file.ts';
 import { readIdentityFile, readPassphraseFile } from '../keys/secret-file.ts';
 import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
-import { unsignedAnnouncementWarning } from './epoch-checks.ts';
+import { formatUnsignedAnnouncementWarning } from './epoch-checks.ts';
 import { findNextEpochAnnouncer, requireKeysMatchAnnouncements } from './epoch-announcements.ts';
 import { listRootFiles, writeBackRootFiles } from '../open/root-file-copies.ts';
 import { listWithinMemoryLimit, readObject } from '../store/read-object.ts';
@@ -53,25 +53,25 @@ export async function readKeyFiles(
 ): Promise<StoredKeyFile[]> {
   const listedFiles: ObjectInfo[] = [];
   const markers = new Map<string, string>();
-  for await (const each of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
-    const removed = parseRemovalMarkerName(each.name.slice(KEYS_PREFIX.length));
-    if (removed === undefined) listedFiles.push(each);
-    else markers.set(removed, each.name);
+  for await (const listedObject of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
+    const removedName = parseRemovalMarkerName(listedObject.name.slice(KEYS_PREFIX.length));
+    if (removedName === undefined) listedFiles.push(listedObject);
+    else markers.set(removedName, listedObject.name);
   }
-  const unreadable: StorageError[] = [];
-  const removalMarkerFor = (name: string): string | undefined =>
+  const readErrors: StorageError[] = [];
+  const findRemovalMarker = (name: string): string | undefined =>
     markers.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
   const loadKeyFile = async ({ name }: ObjectInfo): Promise<StoredKeyFile> => {
     try {
       const file = await readKeyFile({ storage, onRecovered }, name, signal);
-      const removalMarker = removalMarkerFor(name);
+      const removalMarker = findRemovalMarker(name);
       return removalMarker === undefined
         ? file
         : { ...file, removalMarker: await readKeyFile({ storage }, removalMarker, signal) };
     } catch (error) {
       if (!isStorageError(error) || error.retryable) throw error;
-      unreadable.push(error);
-      return emptyKeyFile(name);
+      readErrors.push(error);
+      return createEmptyKeyFile(name);
     }
   };
   const filesByName = new Map<string, StoredKeyFile>();
@@ -83,12 +83,12 @@ export async function readKeyFiles(
     if (bytes > MAX_KEY_FILES_BYTES) break;
     filesByName.set(item.name, result);
   }
-  const files = listedFiles.map(({ name }) => filesByName.get(name) ?? emptyKeyFile(name));
-  if (unreadable.length > 0 && unreadable.length === files.length) throw unreadable[0]!;
+  const files = listedFiles.map(({ name }) => filesByName.get(name) ?? createEmptyKeyFile(name));
+  if (readErrors.length > 0 && readErrors.length === files.length) throw readErrors[0]!;
   if (files.length > 0 || onRecovered === undefined) return files;
   // Owners cannot remove the last key file, so something else deleted them all. Try their older versions.
   for (const { name } of (await storage.versions?.removed?.(KEYS_PREFIX, { signal })) ?? []) {
-    if (removalMarkerFor(name) !== undefined) continue;
+    if (findRemovalMarker(name) !== undefined) continue;
     try {
       files.push(await readKeyFile({ storage, onRecovered }, name, signal));
     } catch (error) {
@@ -99,7 +99,7 @@ export async function readKeyFiles(
   return files;
 }
 
-function emptyKeyFile(name: string): NamedKeyFile {
+function createEmptyKeyFile(name: string): NamedKeyFile {
   return { name: name.slice(KEYS_PREFIX.length), bytes: Buffer.alloc(0) };
 }
 
@@ -109,7 +109,7 @@ async function readKeyFile(
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<NamedKeyFile> {
-  const inFolder = name.slice(KEYS_PREFIX.length);
+  const fileName = name.slice(KEYS_PREFIX.length);
   let original: Buffer | undefined;
   try {
     return await readObject(
@@ -118,14 +118,14 @@ async function readKeyFile(
       MAX_KEY_FILE_BYTES,
       (bytes) => {
         original ??= bytes;
-        requireKeyFileMatchesDigest(inFolder, bytes);
-        return { name: inFolder, bytes };
+        requireKeyFileMatchesDigest(fileName, bytes);
+        return { name: fileName, bytes };
       },
       signal,
     );
   } catch (error) {
     if (original === undefined || !(error instanceof KlosetStoreError)) throw error;
-    return { name: inFolder, bytes: original };
+    return { name: fileName, bytes: original };
   }
 }
 
@@ -178,23 +178,25 @@ export async function openOwnerKeys(
   const bundle = await openStoredKeyFiles(store, storedFiles, secrets, signal);
   const announcedBy = await findNextEpochAnnouncer(store, bundle);
   if (announcedBy === undefined) return bundle;
-  const next = bundle.current + 1;
-  const exists = storedFiles.some(
-    ({ name, bytes }) => epochOfKeyFile(name) === next && isIntactRootFile(KEYS_PREFIX + name, bytes),
+  const nextEpoch = bundle.current + 1;
+  const hasNextKeyFile = storedFiles.some(
+    ({ name, bytes }) => parseKeyFileEpoch(name) === nextEpoch && isIntactRootFile(KEYS_PREFIX + name, bytes),
   );
-  const newerBundle = exists ? undefined : await openLostKeyFiles(store, storedFiles, secrets, signal);
+  const newerBundle = hasNextKeyFile
+    ? undefined
+    : await openLostKeyFiles(store, storedFiles, secrets, signal);
   if (newerBundle !== undefined && newerBundle.current > bundle.current) return newerBundle;
   if (announcedBy !== 'owner') {
     store.warn?.(
-      `${unsignedAnnouncementWarning(epochName(next))} If an owner did rotate the keys, first restore the key file of epoch ${next} from a copy of the store, or ask another owner to add you again.`,
+      `${formatUnsignedAnnouncementWarning(epochName(nextEpoch))} If an owner did rotate the keys, first restore the key file of epoch ${nextEpoch} from a copy of the store, or ask another owner to add you again.`,
     );
     return bundle;
   }
-  const since = `Backups made since key epoch ${next} began cannot be read with the given key`;
+  const consequence = `Backups made since key epoch ${nextEpoch} began cannot be read with the given key`;
   store.warn?.(
-    exists
-      ? `${since}: the keys were rotated without it. Another owner can add you again with \`etcd-kloset keys add\`.`
-      : `${since}: the key file of this epoch is lost or damaged, and the store has no copy of it. Restore it from a copy of the store, or ask an owner who was added after the rotation to add you again with \`etcd-kloset keys add\`.`,
+    hasNextKeyFile
+      ? `${consequence}: the keys were rotated without it. Another owner can add you again with \`etcd-kloset keys add\`.`
+      : `${consequence}: the key file of this epoch is lost or damaged, and the store has no copy of it. Restore it from a copy of the store, or ask an owner who was added after the rotation to add you again with \`etcd-kloset keys add\`.`,
   );
   return bundle;
 }
@@ -249,12 +251,15 @@ async function openKeysThatMatchAnnouncements(
     JSON.stringify(epochs.slice(0, upTo).map(({ keeperKey }) => Buffer.from(keeperKey).toString('hex')));
   const fullBundle = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
     await requireKeysMatchAnnouncements(store, bundle, file, 'owner');
-    const shared = Math.min(bundle.epochs.length, openedBundle?.epochs.length ?? 0);
-    if (openedBundle !== undefined && serializeKeys(bundle, shared) !== serializeKeys(openedBundle, shared))
+    const sharedEpochCount = Math.min(bundle.epochs.length, openedBundle?.epochs.length ?? 0);
+    if (
+      openedBundle !== undefined &&
+      serializeKeys(bundle, sharedEpochCount) !== serializeKeys(openedBundle, sharedEpochCount)
+    )
       await requireKeysMatchAnnouncements(store, bundle, file);
   });
   if (fullBundle.current > (openedBundle?.current ?? 0))
-    for (const name of doubtful) store.warn?.(unsignedAnnouncementWarning(name));
+    for (const name of doubtful) store.warn?.(formatUnsignedAnnouncementWarning(name));
   return fullBundle;
 }
 
@@ -291,14 +296,14 @@ async function openLostKeyFiles(
   let lostFiles: ReadonlyMap<string, Buffer>;
   try {
     const copies = await findRootCopies(storage, [store.id], signal);
-    const damaged = new Set(
+    const damagedNames = new Set(
       storedFiles
         .map(({ name, bytes }) => [KEYS_PREFIX + name, bytes] as const)
         .filter((each) => !isIntactRootFile(...each))
         .map(([name]) => name),
     );
     const names = (await listRootFiles(storage, signal)).map(({ name }) => name);
-    lostFiles = findLostRootFiles(copies, new Set(names.filter((name) => !damaged.has(name))));
+    lostFiles = findLostRootFiles(copies, new Set(names.filter((name) => !damagedNames.has(name))));
   } catch (error) {
     if (isObjectError(error)) return undefined;
     throw error;

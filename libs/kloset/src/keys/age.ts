@@ -87,7 +87,7 @@ export function isHybridIdentity(identity: string): boolean {
 }
 
 /** @param identity `AGE-SECRET-KEY-PQ-1…`. The caller must have had the age library verify its checksum */
-export function hybridIdentity(identity: string): Identity {
+export function createHybridIdentity(identity: string): Identity {
   const key = expandXWingSeed(decodeSeed(identity));
   return {
     unwrapFileKey(stanzas) {
@@ -135,7 +135,7 @@ function decodeSeed(identity: string): Uint8Array {
 }
 
 /** @param StanzaClass passed in because the age library is loaded lazily */
-export function scryptRecipient(
+export function createScryptRecipient(
   StanzaClass: typeof Stanza,
   passphrase: string,
   workFactor: number,
@@ -145,24 +145,24 @@ export function scryptRecipient(
       const salt = randomBytes(SALT_BYTES);
       const cipher = createCipheriv(
         'chacha20-poly1305',
-        await wrappingKey(passphrase, salt, workFactor),
+        await deriveWrappingKey(passphrase, salt, workFactor),
         NONCE,
         { authTagLength: TAG_BYTES },
       );
       const body = Buffer.concat([cipher.update(fileKey), cipher.final(), cipher.getAuthTag()]);
-      return [new StanzaClass(['scrypt', base64(salt), String(workFactor)], body)];
+      return [new StanzaClass(['scrypt', toBase64(salt), String(workFactor)], body)];
     },
   };
 }
 
 /** Returns an age identity that tries one passphrase. */
-export function scryptIdentity(passphrase: string): Identity {
+export function createScryptIdentity(passphrase: string): Identity {
   return {
     async unwrapFileKey(stanzas) {
       const stanza = stanzas.find(({ args }) => args[0] === 'scrypt');
       if (stanza === undefined) return null;
       const { salt, workFactor } = parseStanza(stanza, stanzas.length);
-      const key = await wrappingKey(passphrase, salt, workFactor);
+      const key = await deriveWrappingKey(passphrase, salt, workFactor);
       const decipher = createDecipheriv('chacha20-poly1305', key, NONCE, { authTagLength: TAG_BYTES });
       decipher.setAuthTag(stanza.body.subarray(FILE_KEY_BYTES));
       const fileKey = decipher.update(stanza.body.subarray(0, FILE_KEY_BYTES));
@@ -185,7 +185,7 @@ function parseStanza({ args, body }: Stanza, stanzaCount: number): { salt: Uint8
     stanzaCount !== 1 ||
     args.length !== 3 ||
     salt.length !== SALT_BYTES ||
-    base64(salt) !== saltText ||
+    toBase64(salt) !== saltText ||
     !/^[1-9][0-9]*$/.test(factorText) ||
     body.length !== FILE_KEY_BYTES + TAG_BYTES
   ) {
@@ -200,7 +200,7 @@ function parseStanza({ args, body }: Stanza, stanzaCount: number): { salt: Uint8
   return { salt, workFactor };
 }
 
-function wrappingKey(passphrase: string, salt: Uint8Array, workFactor: number): Promise<Uint8Array> {
+function deriveWrappingKey(passphrase: string, salt: Uint8Array, workFactor: number): Promise<Uint8Array> {
   const cost = 2 ** workFactor;
   const blockSize = 8;
   const memory = 128 * cost * blockSize;
@@ -216,6 +216,6 @@ function wrappingKey(passphrase: string, salt: Uint8Array, workFactor: number): 
 }
 
 /** age writes base64 without padding. */
-function base64(bytes: Uint8Array): string {
+function toBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64').replace(/=+$/, '');
 }

@@ -3,7 +3,7 @@ import { KlosetStoreError } from '../errors.ts';
 import { KEY_BYTES } from '../crypto/object-context.ts';
 import { X_WING } from '../crypto/x-wing.ts';
 import { type Credential, type MaintenanceCredential, type WriterCredential } from './credential.ts';
-import { base64url, requireEpochs, requireFormat } from './master-bundle.ts';
+import { toBase64url, requireEpochs, requireFormat } from './master-bundle.ts';
 import { type KeyRole } from './key-ring.ts';
 import { peekSecretFile, readSecretFile, writeSecretFile } from './secret-file.ts';
 import { type Fields, parseFields, unreadableKeyError } from './json-fields.ts';
@@ -32,7 +32,7 @@ export function encodeCredential(credential: Credential): string {
   const json = Buffer.from(JSON.stringify(toJsonDocument(credential)), 'utf8');
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(json.length);
-  const payload = Buffer.concat([length, json, checksum(json)]).toString('base64url');
+  const payload = Buffer.concat([length, json, computeChecksum(json)]).toString('base64url');
   const creationNote = credential.issued === undefined ? '' : `, made ${credential.issued}`;
   return [
     `# etcd-kloset ${credential.role} key of store ${credential.store}, ${describeScope(credential)}, key epoch ${credential.current}${creationNote}.`,
@@ -102,31 +102,31 @@ function verifyAndExtractJson(payload: Buffer, description: string): Uint8Array 
   if (payload.length < end + CHECKSUM_BYTES) throw unreadableKeyError(description, 'it is truncated');
   if (payload.length > end + CHECKSUM_BYTES) throw unreadableKeyError(description, 'it has trailing data');
   const json = payload.subarray(LENGTH_BYTES, end);
-  if (!checksum(json).equals(payload.subarray(end))) {
+  if (!computeChecksum(json).equals(payload.subarray(end))) {
     throw unreadableKeyError(description, 'it was altered: its checksum does not match');
   }
   return json;
 }
 
-function checksum(json: Uint8Array): Buffer {
+function computeChecksum(json: Uint8Array): Buffer {
   return hash('sha256', json, 'buffer').subarray(0, CHECKSUM_BYTES);
 }
 
 function toJsonDocument(credential: Credential): object {
   const { store, current, issued, announcingPublicKey } = credential;
-  const announcing = announcingPublicKey && { announcingPublicKey: base64url(announcingPublicKey) };
+  const announcingKeyField = announcingPublicKey && { announcingPublicKey: toBase64url(announcingPublicKey) };
   if (credential.role === 'keeper') {
     return {
       store,
       issued,
-      nameKey: base64url(credential.nameKey),
-      ...announcing,
+      nameKey: toBase64url(credential.nameKey),
+      ...announcingKeyField,
       current,
       epochs: credential.epochs.map((keys) => ({
         epoch: keys.epoch,
         created: keys.created,
-        metadataKey: base64url(keys.metadataKey),
-        keeperKey: base64url(keys.keeperKey),
+        metadataKey: toBase64url(keys.metadataKey),
+        keeperKey: toBase64url(keys.keeperKey),
       })),
     };
   }
@@ -135,17 +135,17 @@ function toJsonDocument(credential: Credential): object {
     store,
     issued,
     ...(reach.to === 'store'
-      ? { nameKey: base64url(reach.nameKey) }
+      ? { nameKey: toBase64url(reach.nameKey) }
       : { cluster: { id: reach.id, name: reach.name } }),
-    ...announcing,
+    ...announcingKeyField,
     current,
     epochs: credential.epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
-      dataPublicKey: base64url(keys.dataPublicKey),
-      metadataKey: base64url(keys.metadataKey),
-      idKey: base64url(keys.idKey),
-      keeperPublicKey: base64url(keys.keeperPublicKey),
+      dataPublicKey: toBase64url(keys.dataPublicKey),
+      metadataKey: toBase64url(keys.metadataKey),
+      idKey: toBase64url(keys.idKey),
+      keeperPublicKey: toBase64url(keys.keeperPublicKey),
     })),
   };
 }

@@ -4,11 +4,11 @@ import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from './credential.ts';
 import { type KeyRing } from './key-ring.ts';
-import { addEpoch, createMasterBundle, ownerRing } from './master-bundle.ts';
+import { addEpoch, createMasterBundle, createOwnerRing } from './master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
 const bundle = createMasterBundle();
-const owner = ownerRing(bundle);
+const owner = createOwnerRing(bundle);
 const writer = createCredentialRing(issueWriterCredential(bundle));
 const prodWriter = createCredentialRing(issueWriterCredential(bundle, 'prod'));
 const maintenanceRing = createCredentialRing(issueMaintenanceCredential(bundle));
@@ -26,7 +26,7 @@ const contextIn = (cluster: string, kind: string, epoch = 1): ObjectContext => (
 
 describe('the key roles', () => {
   it('derive the same folder id for a cluster in every epoch', () => {
-    const rotated = ownerRing(addEpoch(bundle));
+    const rotated = createOwnerRing(addEpoch(bundle));
     for (const ring of [owner, writer, prodWriter, maintenanceRing, rotated]) {
       expect(ring.clusterIdOf('prod')).toBe(prod);
     }
@@ -138,7 +138,7 @@ describe('a rotation', () => {
     const context = contextIn(prod, 'table');
     const ciphertext = encryptMetadata({ key: writer.metadataKey(prod, 1), context }, Buffer.from('table'));
     const chunk = encryptSections(writer.dataPublicKey(1), context, [{ plain: Buffer.from('rows') }]);
-    const after = ownerRing(rotated);
+    const after = createOwnerRing(rotated);
     expect(after.epoch).toBe(2);
     const opener = createSectionDecrypter(after.dataPrivateKey(1), chunk.enc, context, 1);
     expect(Buffer.from(opener.open(0, chunk.ciphertexts[0]!)).toString()).toBe('rows');
@@ -160,7 +160,7 @@ describe('a rotation', () => {
     }
     const context = contextIn(prod, 'table', 2);
     const ciphertext = encryptMetadata(
-      { key: ownerRing(rotated).metadataKey(prod, 2), context },
+      { key: createOwnerRing(rotated).metadataKey(prod, 2), context },
       Buffer.of(1),
     );
     const open = (): unknown => decryptMetadata({ key: writer.metadataKey(prod, 1), context }, ciphertext);

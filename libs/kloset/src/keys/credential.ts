@@ -2,7 +2,7 @@ import { KlosetStoreError } from '../errors.ts';
 import { deriveSigningPublicKey } from '../crypto/signature.ts';
 import { deriveClusterId, deriveClusterKey, type ClusterKeyPurpose } from './derivations.ts';
 import { type ClusterRef, createKeyRing, type KeyRing } from './key-ring.ts';
-import { type MasterBundle, ownerRing } from './master-bundle.ts';
+import { type MasterBundle, createOwnerRing } from './master-bundle.ts';
 
 interface WriterEpoch {
   readonly epoch: number;
@@ -68,7 +68,7 @@ export function issueWriterCredential(
   now: Date = new Date(),
 ): WriterCredential {
   const { store, nameKey, current } = bundle;
-  const owner = ownerRing(bundle);
+  const owner = createOwnerRing(bundle);
   const cluster =
     clusterName === undefined ? undefined : { id: owner.clusterIdOf(clusterName), name: clusterName };
   return {
@@ -99,7 +99,7 @@ export function issueMaintenanceCredential(
     store,
     issued: now.toISOString(),
     nameKey,
-    announcingPublicKey: ownerRing(bundle).announcingPublicKey(),
+    announcingPublicKey: createOwnerRing(bundle).announcingPublicKey(),
     current,
     epochs: epochs.map(({ epoch, created, metadataKey, keeperKey }) => ({
       epoch,
@@ -111,10 +111,10 @@ export function issueMaintenanceCredential(
 }
 
 export function createCredentialRing(credential: Credential): KeyRing {
-  return credential.role === 'writer' ? writerRing(credential) : maintenanceRing(credential);
+  return credential.role === 'writer' ? createWriterRing(credential) : createMaintenanceRing(credential);
 }
 
-function writerRing({ store, reach, current, epochs, announcingPublicKey }: WriterCredential): KeyRing {
+function createWriterRing({ store, reach, current, epochs, announcingPublicKey }: WriterCredential): KeyRing {
   // A single-cluster credential already holds the derived keys, and the key ring rejects all other clusters.
   const keyForCluster = (key: Uint8Array, purpose: ClusterKeyPurpose, cluster: string | undefined) =>
     reach.to === 'cluster' ? key : deriveClusterKey(key, purpose, store, cluster);
@@ -137,7 +137,7 @@ function writerRing({ store, reach, current, epochs, announcingPublicKey }: Writ
   });
 }
 
-function maintenanceRing({
+function createMaintenanceRing({
   store,
   nameKey,
   current,

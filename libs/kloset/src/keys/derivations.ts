@@ -1,6 +1,6 @@
 import { createHash, createHmac } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
-import { deriveKey, idBytes, lengthPrefixed } from '../crypto/object-context.ts';
+import { deriveKey, toIdBytes, lengthPrefixed } from '../crypto/object-context.ts';
 
 const ID_BYTES = 16;
 
@@ -40,7 +40,7 @@ export function deriveClusterId(nameKey: Uint8Array, store: string, name: string
     );
   }
   return createHmac('sha256', nameKey)
-    .update(lengthPrefixed('etcd-kloset/v1/cluster-id', idBytes(store), name))
+    .update(lengthPrefixed('etcd-kloset/v1/cluster-id', toIdBytes(store), name))
     .digest()
     .subarray(0, ID_BYTES)
     .toString('hex');
@@ -57,7 +57,7 @@ export function deriveClusterKey(
   store: string,
   cluster: string | undefined,
 ): Uint8Array {
-  return deriveKey(epochKey, purpose, [idBytes(store), cluster === undefined ? '' : idBytes(cluster)]);
+  return deriveKey(epochKey, purpose, [toIdBytes(store), cluster === undefined ? '' : toIdBytes(cluster)]);
 }
 
 /**
@@ -65,7 +65,7 @@ export function deriveClusterKey(
  * owner of the current epoch can compute it without taking part in the rotation. Credentials and previously
  * revoked owners cannot.
  */
-export function nextEpochPassphrase(storeSecret: Uint8Array, dataPrivateKey: Uint8Array): string {
+export function deriveNextEpochPassphrase(storeSecret: Uint8Array, dataPrivateKey: Uint8Array): string {
   return Buffer.from(deriveKey(storeSecret, 'next-epoch', [], dataPrivateKey)).toString('base64url');
 }
 

@@ -32,9 +32,9 @@ function createFieldReader(value: unknown, description: string): Fields {
   }
   const object = value as Readonly<Record<string, unknown>>;
   const hasField = (name: string): boolean => Object.hasOwn(object, name);
-  const get = (name: string): unknown => (hasField(name) ? object[name] : undefined);
+  const getField = (name: string): unknown => (hasField(name) ? object[name] : undefined);
   const readString = (name: string): string => {
-    const fieldValue = get(name);
+    const fieldValue = getField(name);
     if (typeof fieldValue !== 'string') throw unreadableKeyError(description, `"${name}" is not a string`);
     return fieldValue;
   };
@@ -48,7 +48,7 @@ function createFieldReader(value: unknown, description: string): Fields {
       return fieldText;
     },
     count(name) {
-      const fieldValue = get(name);
+      const fieldValue = getField(name);
       if (
         typeof fieldValue !== 'number' ||
         !Number.isSafeInteger(fieldValue) ||
@@ -67,9 +67,9 @@ function createFieldReader(value: unknown, description: string): Fields {
       }
       return new Uint8Array(bytes);
     },
-    fields: (name) => createFieldReader(get(name), description),
+    fields: (name) => createFieldReader(getField(name), description),
     list(name) {
-      const fieldValue = get(name);
+      const fieldValue = getField(name);
       if (!Array.isArray(fieldValue)) throw unreadableKeyError(description, `"${name}" is not a list`);
       return fieldValue.map((element) => createFieldReader(element, description));
     },

@@ -6,7 +6,7 @@ import {
   type KeyFileFor,
   readRecipientKinds,
   keyFileName,
-  labelOfKeyFile,
+  parseKeyFileLabel,
   type NamedKeyFile,
   decryptMasterKeys,
   openKeyFiles,
@@ -234,8 +234,8 @@ describe('the name of a key file', () => {
   it('begins with a label that can be read from it', () => {
     const name = keyFileName('alice-2', Buffer.from('bytes'));
     expect(name).toMatch(/^alice-2-[0-9a-f]{16}\.age$/);
-    expect(labelOfKeyFile(name)).toBe('alice-2');
-    expect(labelOfKeyFile('alice.age')).toBeUndefined();
+    expect(parseKeyFileLabel(name)).toBe('alice-2');
+    expect(parseKeyFileLabel('alice.age')).toBeUndefined();
   });
 
   it.each(['', 'Alice', 'a/b', '../a', '.a', 'a b', 'ä', 'x'.repeat(64)])('cannot begin with %j', (label) => {

@@ -6,12 +6,12 @@ import { KlosetStoreError, joinWithAnd } from '../errors.ts';
 import {
   checkRecipient,
   DEFAULT_WORK_FACTOR,
-  hybridIdentity,
+  createHybridIdentity,
   isHybridIdentity,
-  scryptIdentity,
-  scryptRecipient,
+  createScryptIdentity,
+  createScryptRecipient,
 } from './age.ts';
-import { nextEpochPassphrase } from './derivations.ts';
+import { deriveNextEpochPassphrase } from './derivations.ts';
 import { needsOwnerError } from './key-ring.ts';
 import { encodeMasterBundle, type MasterBundle, parseMasterBundle } from './master-bundle.ts';
 
@@ -55,7 +55,7 @@ export async function encryptMasterKeys(bundle: MasterBundle, keyFor: KeyFileFor
     encrypter.addRecipient(keyFor.recipient);
   } else {
     const { passphrase, workFactor = DEFAULT_WORK_FACTOR } = keyFor;
-    encrypter.addRecipient(scryptRecipient(Stanza, passphrase, workFactor));
+    encrypter.addRecipient(createScryptRecipient(Stanza, passphrase, workFactor));
   }
   return encrypter.encrypt(encodeMasterBundle(bundle));
 }
@@ -89,8 +89,8 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   requireKeyFileMatchesDigest(file.name, file.bytes);
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
-  const byPassphrase = readRecipientKinds(file).includes('passphrase');
-  if (byPassphrase) {
+  const usesPassphrase = readRecipientKinds(file).includes('passphrase');
+  if (usesPassphrase) {
     // Try all normalization forms. Depending on the system, ü is typed as one character or as u plus an
     // accent.
     const forms = secrets.passphrases.flatMap((passphrase) => [
@@ -98,7 +98,7 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
       passphrase.normalize('NFC'),
       passphrase.normalize('NFD'),
     ]);
-    for (const passphrase of new Set(forms)) decrypter.addIdentity(scryptIdentity(passphrase));
+    for (const passphrase of new Set(forms)) decrypter.addIdentity(createScryptIdentity(passphrase));
   } else {
     for (const [index, identity] of secrets.identities.entries()) {
       try {
@@ -106,7 +106,7 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
         new Decrypter().addIdentity(identity);
         // Try our faster implementation first. The library's is the fallback, so that a bug in ours cannot
         // lock an owner out.
-        if (isHybridIdentity(identity)) decrypter.addIdentity(hybridIdentity(identity));
+        if (isHybridIdentity(identity)) decrypter.addIdentity(createHybridIdentity(identity));
         decrypter.addIdentity(identity);
       } catch (error) {
         throw badIdentityError(index, error);
@@ -116,20 +116,20 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   // This identity is tried last. If it is reached, no secret matched, which distinguishes a wrong key from a
   // damaged file.
   const attempts = { all: false };
-  const last: Identity = {
+  const sentinelIdentity: Identity = {
     unwrapFileKey() {
       attempts.all = true;
       return null;
     },
   };
-  decrypter.addIdentity(last);
+  decrypter.addIdentity(sentinelIdentity);
   let plaintext: Uint8Array;
   try {
     // Pass a stream. Given bytes, the library loads Node's HTTP stack, which is a third of a command's
     // start-up time.
     plaintext = await buffer(await decrypter.decrypt(new Blob([Buffer.from(file.bytes)]).stream()));
   } catch (error) {
-    if (attempts.all) throw wrongSecretError([file], byPassphrase, secrets);
+    if (attempts.all) throw wrongSecretError([file], usesPassphrase, secrets);
     throw damagedFileError(file.name, isKlosetError(error) ? error.message : 'it is damaged', error);
   }
   return parseMasterBundle(plaintext, file.name);
@@ -145,11 +145,14 @@ const EPOCH_WORK_FACTOR = 4;
  * itself: the file then only shows by its name that the epoch exists
  */
 export function createEpochKeyFile(bundle: MasterBundle, to: MasterBundle): Promise<Uint8Array> {
-  return encryptMasterKeys(bundle, { passphrase: passphraseForNextEpoch(to), workFactor: EPOCH_WORK_FACTOR });
+  return encryptMasterKeys(bundle, {
+    passphrase: derivePassphraseForNextEpoch(to),
+    workFactor: EPOCH_WORK_FACTOR,
+  });
 }
 
-function passphraseForNextEpoch({ storeSecret, epochs }: MasterBundle): string {
-  return nextEpochPassphrase(storeSecret, epochs.at(-1)!.dataPrivateKey);
+function derivePassphraseForNextEpoch({ storeSecret, epochs }: MasterBundle): string {
+  return deriveNextEpochPassphrase(storeSecret, epochs.at(-1)!.dataPrivateKey);
 }
 
 /**
@@ -168,10 +171,13 @@ export async function openKeyFiles(
   verify: (bundle: MasterBundle, file: string) => Promise<void> = () => Promise.resolve(),
 ): Promise<MasterBundle> {
   if (secrets.identities.length + secrets.passphrases.length === 0) throw needsOwnerError();
-  const epochFiles = files.filter(({ name }) => epochOfKeyFile(name) !== undefined);
-  const newest = Math.max(1, ...epochFiles.map(({ name }) => epochOfKeyFile(name)!));
+  const epochFiles = files.filter(({ name }) => parseKeyFileEpoch(name) !== undefined);
+  const newestEpoch = Math.max(1, ...epochFiles.map(({ name }) => parseKeyFileEpoch(name)!));
   const refusals = new Map<NamedKeyFile, KlosetStoreError>();
-  const open = async (file: NamedKeyFile, ownerSecrets: OwnerSecrets): Promise<MasterBundle | undefined> => {
+  const tryOpenKeyFile = async (
+    file: NamedKeyFile,
+    ownerSecrets: OwnerSecrets,
+  ): Promise<MasterBundle | undefined> => {
     try {
       const bundle = await decryptMasterKeys(file, ownerSecrets);
       if (bundle.store !== store) throw wrongStoreError(file, bundle.store, store);
@@ -187,14 +193,14 @@ export async function openKeyFiles(
   let newestBundle: MasterBundle | undefined;
   // Try the epoch files with the secrets too, because an owner's label may look like `epoch-2`.
   for (const file of [...files.filter((each) => !epochFiles.includes(each)), ...epochFiles]) {
-    let bundle = await open(file, secrets);
+    let bundle = await tryOpenKeyFile(file, secrets);
     while (bundle !== undefined) {
       if (newestBundle === undefined || bundle.current > newestBundle.current) newestBundle = bundle;
-      bundle = await openNextEpoch(bundle, epochFiles, open);
+      bundle = await openNextEpoch(bundle, epochFiles, tryOpenKeyFile);
     }
     // Keep searching until the newest epoch is reached. An owner may have both an outdated key file and a
     // newer one.
-    if (newestBundle !== undefined && newestBundle.current >= newest) return newestBundle;
+    if (newestBundle !== undefined && newestBundle.current >= newestEpoch) return newestBundle;
   }
   if (newestBundle !== undefined) return newestBundle;
   const ownerRefusals = new Map([...refusals].filter(([file]) => !epochFiles.includes(file)));
@@ -210,11 +216,11 @@ async function openNextEpoch(
   epochFiles: readonly NamedKeyFile[],
   open: (file: NamedKeyFile, ownerSecrets: OwnerSecrets) => Promise<MasterBundle | undefined>,
 ): Promise<MasterBundle | undefined> {
-  const ownerSecrets = { identities: [], passphrases: [passphraseForNextEpoch(bundle)] };
+  const ownerSecrets = { identities: [], passphrases: [derivePassphraseForNextEpoch(bundle)] };
   for (const file of epochFiles) {
-    if (epochOfKeyFile(file.name) !== bundle.current + 1) continue;
-    const next = await open(file, ownerSecrets);
-    if (next !== undefined && next.current > bundle.current) return next;
+    if (parseKeyFileEpoch(file.name) !== bundle.current + 1) continue;
+    const nextEpochKeys = await open(file, ownerSecrets);
+    if (nextEpochKeys !== undefined && nextEpochKeys.current > bundle.current) return nextEpochKeys;
   }
   return undefined;
 }
@@ -228,10 +234,12 @@ function noKeyFileOpensError(
     ({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code),
   );
   if (errorAfterOpening !== undefined) return errorAfterOpening;
-  const damaged = errors.filter(({ code }) => DAMAGED_CODES.has(code));
-  if (damaged.length > 0 && damaged.length === errors.length) return damaged[0]!;
-  const intact = [...refusals].filter(([, { code }]) => WRONG_SECRET_CODES.has(code)).map(([file]) => file);
-  return wrongSecretError(intact, secrets.identities.length === 0, secrets, damaged);
+  const damageErrors = errors.filter(({ code }) => DAMAGED_CODES.has(code));
+  if (damageErrors.length > 0 && damageErrors.length === errors.length) return damageErrors[0]!;
+  const intactFiles = [...refusals]
+    .filter(([, { code }]) => WRONG_SECRET_CODES.has(code))
+    .map(([file]) => file);
+  return wrongSecretError(intactFiles, secrets.identities.length === 0, secrets, damageErrors);
 }
 
 const WRONG_SECRET_CODES: ReadonlySet<string> = new Set(['key.wrong-passphrase', 'key.wrong-identity']);
@@ -258,11 +266,11 @@ function wrongSecretError(
   const damageNotes = damaged.map(({ message }) => ` ${message}`).join('');
   const code = byPassphrase ? 'key.wrong-passphrase' : 'key.wrong-identity';
   return new KlosetStoreError(code, `${message}.${damageNotes}`, {
-    advice: wrongSecretAdvice(files, secrets),
+    advice: formatWrongSecretAdvice(files, secrets),
   });
 }
 
-function wrongSecretAdvice(files: readonly NamedKeyFile[], secrets: OwnerSecrets): string {
+function formatWrongSecretAdvice(files: readonly NamedKeyFile[], secrets: OwnerSecrets): string {
   const kinds = files.flatMap(readRecipientKinds);
   if (!kinds.includes('passphrase') && secrets.identities.length === 0) {
     return 'These key files are for identities: give one with --key-file.';
@@ -323,22 +331,22 @@ export function keyFileName(label: string, bytes: Uint8Array): string {
       },
     );
   }
-  return `${label}-${shortDigest(bytes)}.age`;
+  return `${label}-${computeShortDigest(bytes)}.age`;
 }
 
 /** Returns the label in a key file's name, or undefined if the name is not that of a key file. */
-export function labelOfKeyFile(name: string): string | undefined {
+export function parseKeyFileLabel(name: string): string | undefined {
   return FILE_NAME.exec(name)?.[1];
 }
 
 /** Returns the label of an epoch's key file. */
-export function labelOfEpoch(epoch: number): string {
+export function formatEpochLabel(epoch: number): string {
   return `epoch-${epoch}`;
 }
 
 /** Returns the epoch of an epoch key file, or undefined for an owner's key file. */
-export function epochOfKeyFile(name: string): number | undefined {
-  const digits = /^epoch-([1-9][0-9]{0,8})$/.exec(labelOfKeyFile(name) ?? '')?.[1];
+export function parseKeyFileEpoch(name: string): number | undefined {
+  const digits = /^epoch-([1-9][0-9]{0,8})$/.exec(parseKeyFileLabel(name) ?? '')?.[1];
   return digits === undefined ? undefined : Number(digits);
 }
 
@@ -349,7 +357,7 @@ export function digestInKeyFileName(name: string): string | undefined {
 
 /** @throws `object.rotten` if the bytes do not match the digest in the name */
 export function requireKeyFileMatchesDigest(name: string, bytes: Uint8Array): void {
-  if (FILE_NAME.exec(name)?.[2] === shortDigest(bytes)) return;
+  if (FILE_NAME.exec(name)?.[2] === computeShortDigest(bytes)) return;
   throw new KlosetStoreError(
     'object.rotten',
     `The key file ${name} is damaged: its SHA-256 does not match its name.`,
@@ -360,6 +368,6 @@ export function requireKeyFileMatchesDigest(name: string, bytes: Uint8Array): vo
   );
 }
 
-function shortDigest(bytes: Uint8Array): string {
+function computeShortDigest(bytes: Uint8Array): string {
   return hash('sha256', bytes, 'hex').slice(0, 16);
 }

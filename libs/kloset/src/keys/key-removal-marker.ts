@@ -31,9 +31,10 @@ export function parseRemovalMarkerName(name: string): string | undefined {
  * @param markedNames the names to search for markers. Default: `names`
  */
 export function withoutRemovedKeyFiles(names: readonly string[], markedNames = names): string[] {
-  const removed = new Set(markedNames.flatMap((name) => parseRemovalMarkerName(name) ?? []));
+  const removedNames = new Set(markedNames.flatMap((name) => parseRemovalMarkerName(name) ?? []));
   return names.filter(
-    (name) => parseRemovalMarkerName(name) === undefined && !removed.has(digestInKeyFileName(name) ?? ''),
+    (name) =>
+      parseRemovalMarkerName(name) === undefined && !removedNames.has(digestInKeyFileName(name) ?? ''),
   );
 }
 
@@ -48,7 +49,7 @@ export async function createRemovalMarker(
   const time = now.toISOString();
   const signature = signInContext(
     deriveRemovalKey(bundle),
-    removalContext(bundle, digits),
+    buildRemovalContext(bundle, digits),
     Buffer.from(time),
   );
   const encrypter = new Encrypter();
@@ -72,7 +73,7 @@ export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: Named
   }
   try {
     const key = deriveSigningPublicKey(deriveRemovalKey(bundle));
-    verifySignature(key, removalContext(bundle, digits!), Buffer.from(time), signature);
+    verifySignature(key, buildRemovalContext(bundle, digits!), Buffer.from(time), signature);
     return time;
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
@@ -87,6 +88,6 @@ function deriveRemovalKey({ storeSecret }: MasterBundle): Uint8Array {
   return deriveKey(storeSecret, 'owner-signature');
 }
 
-function removalContext({ store }: MasterBundle, digits: string): ObjectContext {
+function buildRemovalContext({ store }: MasterBundle, digits: string): ObjectContext {
   return { format: 1, store, kind: 'removed-key', id: digits, epoch: 0 };
 }

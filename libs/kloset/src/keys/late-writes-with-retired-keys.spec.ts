@@ -2,7 +2,7 @@ import { utimes } from 'node:fs/promises';
 import path from 'node:path';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { newTimestampedId } from '../format/object-names.ts';
-import { addEpoch, ownerRing } from './master-bundle.ts';
+import { addEpoch, createOwnerRing } from './master-bundle.ts';
 import { type KeyRing } from './key-ring.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
@@ -12,7 +12,7 @@ let test: TestStore;
 let rotated: KeyRing;
 beforeEach(async () => {
   test = await makeTestStore();
-  rotated = ownerRing(addEpoch(test.bundle, at(0)));
+  rotated = createOwnerRing(addEpoch(test.bundle, at(0)));
 });
 afterEach(() => test.remove());
 

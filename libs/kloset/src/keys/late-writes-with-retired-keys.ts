@@ -1,4 +1,4 @@
-import { timeOfId } from '../format/object-names.ts';
+import { parseIdTime } from '../format/object-names.ts';
 import { type KeyRing } from './key-ring.ts';
 
 /** How long after a key rotation the writes of operations that were already running are accepted. */
@@ -29,8 +29,8 @@ export function arrivedAfterEpochEnd(
   arrivedAt: Date,
   graceMs = GRACE_MS,
 ): boolean {
-  const next = epochs.find((each) => each.epoch > epoch);
-  return next !== undefined && arrivedAt.getTime() > Date.parse(next.created) + graceMs;
+  const nextEpoch = epochs.find((each) => each.epoch > epoch);
+  return nextEpoch !== undefined && arrivedAt.getTime() > Date.parse(nextEpoch.created) + graceMs;
 }
 
 /**
@@ -45,7 +45,7 @@ export function detectLateArrival(
   arrivedAt: Date | undefined,
 ): LateArrival | undefined {
   if (arrivedAt === undefined || !arrivedAfterEpochEnd(ring, epoch, arrivedAt)) return undefined;
-  return arrivedAfterEpochEnd(ring, epoch, timeOfId(id)) ? 'after' : 'backdated';
+  return arrivedAfterEpochEnd(ring, epoch, parseIdTime(id)) ? 'after' : 'backdated';
 }
 
 interface TimelySnapshots {
@@ -66,13 +66,13 @@ export async function dropLateSnapshots(
   ids: readonly string[],
   classify: (id: string) => Promise<LateArrival | undefined>,
 ): Promise<TimelySnapshots> {
-  let backdated = 0;
+  let backdatedCount = 0;
   for (let end = ids.length; end > 0; end--) {
     const lateArrival = await classify(ids[end - 1]!);
     if (lateArrival === undefined) return limitEligibleSnapshots(ids, end, (each) => each === undefined);
-    if (lateArrival === 'backdated') backdated ||= end;
+    if (lateArrival === 'backdated') backdatedCount ||= end;
   }
-  return limitEligibleSnapshots(ids, backdated, (each) => each !== 'after');
+  return limitEligibleSnapshots(ids, backdatedCount, (each) => each !== 'after');
 }
 
 function limitEligibleSnapshots(

@@ -46,11 +46,11 @@ const BUNDLE_TYPE = 'etcd-kloset master keys';
 
 /** Fresh secrets for a new store. */
 export function createMasterBundle(now: Date = new Date()): MasterBundle {
-  const storeSecret = randomKey();
+  const storeSecret = generateRandomKey();
   return {
     store: deriveStoreId(storeSecret),
     storeSecret,
-    nameKey: randomKey(),
+    nameKey: generateRandomKey(),
     current: 1,
     epochs: [generateEpochKeys(1, now)],
   };
@@ -58,16 +58,16 @@ export function createMasterBundle(now: Date = new Date()): MasterBundle {
 
 /** Returns a bundle with one more epoch, which becomes the current one. */
 export function addEpoch(bundle: MasterBundle, now: Date = new Date()): MasterBundle {
-  const next = generateEpochKeys(bundle.current + 1, now);
+  const nextEpoch = generateEpochKeys(bundle.current + 1, now);
   // End the overlap of an earlier rotation, so that no epoch begins after its successor.
-  const before = bundle.epochs.map((each) =>
-    Date.parse(each.created) > +now ? { ...each, created: next.created } : each,
+  const earlierEpochs = bundle.epochs.map((each) =>
+    Date.parse(each.created) > +now ? { ...each, created: nextEpoch.created } : each,
   );
-  return { ...bundle, current: next.epoch, epochs: [...before, next] };
+  return { ...bundle, current: nextEpoch.epoch, epochs: [...earlierEpochs, nextEpoch] };
 }
 
 /** The key ring of the owner, which can do everything. */
-export function ownerRing({ store, storeSecret, nameKey, current, epochs }: MasterBundle): KeyRing {
+export function createOwnerRing({ store, storeSecret, nameKey, current, epochs }: MasterBundle): KeyRing {
   return createKeyRing({
     store,
     role: 'owner',
@@ -94,16 +94,16 @@ export function encodeMasterBundle(bundle: MasterBundle): Uint8Array {
     what: BUNDLE_TYPE,
     format: FORMAT,
     store: bundle.store,
-    storeSecret: base64url(bundle.storeSecret),
-    nameKey: base64url(bundle.nameKey),
+    storeSecret: toBase64url(bundle.storeSecret),
+    nameKey: toBase64url(bundle.nameKey),
     current: bundle.current,
     epochs: bundle.epochs.map((epoch) => ({
       epoch: epoch.epoch,
       created: epoch.created,
-      dataPrivateKey: base64url(epoch.dataPrivateKey),
-      metadataKey: base64url(epoch.metadataKey),
-      idKey: base64url(epoch.idKey),
-      keeperKey: base64url(epoch.keeperKey),
+      dataPrivateKey: toBase64url(epoch.dataPrivateKey),
+      metadataKey: toBase64url(epoch.metadataKey),
+      idKey: toBase64url(epoch.idKey),
+      keeperKey: toBase64url(epoch.keeperKey),
     })),
   };
   return Buffer.from(`${JSON.stringify(document)}\n`, 'utf8');
@@ -174,15 +174,15 @@ export function requireEpochs(
   keys: { current: number; epochs: readonly { epoch: number }[] },
   description: string,
 ): void {
-  const ascending = keys.epochs.every(
+  const isAscending = keys.epochs.every(
     ({ epoch }, index) => index === 0 || epoch > keys.epochs[index - 1]!.epoch,
   );
-  if (!ascending || keys.epochs.at(-1)?.epoch !== keys.current) {
+  if (!isAscending || keys.epochs.at(-1)?.epoch !== keys.current) {
     throw unreadableKeyError(description, 'its epochs are out of order, or the current one is not the last');
   }
 }
 
-export function base64url(bytes: Uint8Array): string {
+export function toBase64url(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64url');
 }
 
@@ -191,12 +191,12 @@ function generateEpochKeys(epoch: number, now: Date): MasterEpoch {
     epoch,
     created: now.toISOString(),
     dataPrivateKey: generateXWingSeed(),
-    metadataKey: randomKey(),
-    idKey: randomKey(),
-    keeperKey: randomKey(),
+    metadataKey: generateRandomKey(),
+    idKey: generateRandomKey(),
+    keeperKey: generateRandomKey(),
   };
 }
 
-function randomKey(): Uint8Array {
+function generateRandomKey(): Uint8Array {
   return new Uint8Array(randomBytes(KEY_BYTES));
 }

@@ -44,10 +44,10 @@ export async function readSecretFile(
   description: string,
   options?: DecodeOptions & { readonly isPhrase?: boolean },
 ): Promise<SecretText> {
-  const before = providedSecrets.get(file) ?? peekedPipes.get(file);
-  if (before !== undefined) {
+  const cachedSecret = providedSecrets.get(file) ?? peekedPipes.get(file);
+  if (cachedSecret !== undefined) {
     peekedPipes.delete(file);
-    return before;
+    return cachedSecret;
   }
   let bytes: Uint8Array;
   let mode: number | undefined;
@@ -101,7 +101,7 @@ export async function writePublicFile(file: string, text: string): Promise<void>
 
 async function writeNewFile(file: string, text: string, mode: number): Promise<void> {
   const handle = await open(file, 'wx', mode).catch((error: unknown) => {
-    if (errorCode(error) !== 'EEXIST') throw fileFailedError(`The file ${file} cannot be created`, error);
+    if (getErrorCode(error) !== 'EEXIST') throw fileFailedError(`The file ${file} cannot be created`, error);
     throw new KlosetStoreError(
       'key.file-exists',
       `The file ${file} exists already and is not overwritten: it may hold a key.`,
@@ -158,7 +158,7 @@ function listPermissionWarnings(file: string, description: string, mode: number 
 }
 
 function isNotFound(error: unknown): boolean {
-  return ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG'].includes(String(errorCode(error)));
+  return ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG'].includes(String(getErrorCode(error)));
 }
 
 /**
@@ -168,8 +168,8 @@ function isNotFound(error: unknown): boolean {
 function mayBeSecret(file: string, isPhrase: boolean): boolean {
   if (/AGE-SECRET-KEY-|ETCD-KLOSET-(WRITER|KEEPER)-KEY-/.test(file)) return true;
   const { root } = path.parse(file);
-  const [first, ...otherParts] = file.slice(root.length).split(path.sep);
-  return isPhrase && !(root !== '' && otherParts.length > 0 && existsSync(path.join(root, first!)));
+  const [firstPart, ...otherParts] = file.slice(root.length).split(path.sep);
+  return isPhrase && !(root !== '' && otherParts.length > 0 && existsSync(path.join(root, firstPart!)));
 }
 
 function possibleSecretError(description: string): KlosetStoreError {
@@ -197,7 +197,7 @@ function unreadableFileError(file: string, description: string, reason: string):
   });
 }
 
-function errorCode(error: unknown): unknown {
+function getErrorCode(error: unknown): unknown {
   return typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
 }
 
@@ -306,16 +306,19 @@ export async function writeIdentityFile(
   { identity, recipient, store }: GeneratedIdentity & { readonly store?: string },
   now: Date = new Date(),
 ): Promise<void> {
-  const created = now.toISOString().replace(/\.\d+Z$/, 'Z');
+  const createdAt = now.toISOString().replace(/\.\d+Z$/, 'Z');
   // The store id goes into the first line, because scripts expect the public key and the identity in the last
   // two.
-  const madeFor = store === undefined ? '' : ` for the store ${store}`;
-  await writeSecretFile(file, `# created: ${created}${madeFor}\n# public key: ${recipient}\n${identity}\n`);
+  const storeSuffix = store === undefined ? '' : ` for the store ${store}`;
+  await writeSecretFile(
+    file,
+    `# created: ${createdAt}${storeSuffix}\n# public key: ${recipient}\n${identity}\n`,
+  );
 }
 
 function notAnIdentityError(file: string, number: number, line: string): KlosetStoreError {
-  const mistaken = COMMON_MISTAKES.find(([beginning]) => beginning.test(line));
-  return unusableIdentityError(file, mistaken?.[1] ?? `line ${number} is neither an identity nor a comment`);
+  const mistake = COMMON_MISTAKES.find(([beginning]) => beginning.test(line));
+  return unusableIdentityError(file, mistake?.[1] ?? `line ${number} is neither an identity nor a comment`);
 }
 
 function unusableIdentityError(file: string, reason: string): KlosetStoreError {

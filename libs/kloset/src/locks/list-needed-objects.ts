@@ -9,7 +9,7 @@ import {
   STORE_FILE,
   tableName,
 } from '../format/object-names.ts';
-import { epochOfKeyFile } from '../keys/key-file.ts';
+import { parseKeyFileEpoch } from '../keys/key-file.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import { applyReplacementsToNeeds, readUnverifiedReplacements } from '../damage/replaced-object-markers.ts';
@@ -60,7 +60,7 @@ export async function* listNeededObjects(
   let hasEpochs = false;
   for await (const info of storage.list(KEYS_PREFIX, { signal })) {
     if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
-    hasEpochs ||= epochOfKeyFile(info.name.slice(KEYS_PREFIX.length)) !== undefined;
+    hasEpochs ||= parseKeyFileEpoch(info.name.slice(KEYS_PREFIX.length)) !== undefined;
   }
   // Without the announcements, a revoked owner could pass forged keys to the other owners.
   for await (const info of hasEpochs ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
@@ -76,8 +76,10 @@ async function listClustersIncludingDeleted(
   store: Pick<Store, 'storage'>,
   signal: AbortSignal | undefined,
 ): Promise<Set<string>> {
-  const deleted = (await store.storage.versions?.removed?.(CLUSTERS_PREFIX, { signal })) ?? [];
-  const records = deleted.map(({ name }) => parseObjectName(name)).filter(({ kind }) => kind === 'snapshot');
+  const deletedObjects = (await store.storage.versions?.removed?.(CLUSTERS_PREFIX, { signal })) ?? [];
+  const records = deletedObjects
+    .map(({ name }) => parseObjectName(name))
+    .filter(({ kind }) => kind === 'snapshot');
   return new Set([...(await listClusterIds(store)), ...records.map(({ cluster }) => cluster)]);
 }
 
@@ -89,22 +91,22 @@ async function* listNeededInCluster(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<NeededName> {
   const prefix = clusterPrefix(id);
-  const byName = new Map<string, NeededName>();
+  const objectsByName = new Map<string, NeededName>();
   for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
-    byName.set(info.name, { name: info.name, info, isDoubtful: undefined });
+    objectsByName.set(info.name, { name: info.name, info, isDoubtful: undefined });
   }
   for (const info of (await storage.versions?.removed?.(prefix, { signal })) ?? []) {
-    byName.set(info.name, { name: info.name, info, isDoubtful: true });
+    objectsByName.set(info.name, { name: info.name, info, isDoubtful: true });
   }
   const records: NeededName[] = [];
   let copy: NeededName | undefined;
-  for (const each of byName.values()) {
-    const { kind, id: snapshot } = parseObjectName(each.name);
-    if (kind === 'config' || kind === 'replaced') yield each;
-    else if (kind === 'snapshot' && !forgotten.has(snapshot)) records.push(each);
+  for (const listedObject of objectsByName.values()) {
+    const { kind, id: snapshot } = parseObjectName(listedObject.name);
+    if (kind === 'config' || kind === 'replaced') yield listedObject;
+    else if (kind === 'snapshot' && !forgotten.has(snapshot)) records.push(listedObject);
     // Only the newest copy of the root files needs a lock.
-    else if (kind === 'roots' && !(copy !== undefined && copy.info!.modified > each.info!.modified))
-      copy = each;
+    else if (kind === 'roots' && !(copy !== undefined && copy.info!.modified > listedObject.info!.modified))
+      copy = listedObject;
   }
   if (copy !== undefined) yield copy;
   // The markers are not verified. That is safe, because they can only cause more objects to be locked.
@@ -122,15 +124,15 @@ async function* listNeededInCluster(
       onUnreadable(record.name);
       continue;
     }
-    const first = new Set(neededObjects.map(({ digest }) => digest));
+    const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
     for (const { kind, digest } of applyReplacementsToNeeds(neededObjects, replacements).needs) {
       const name = (kind === 'chunk' ? chunkName : tableName)(id, digest);
       if (seenNames.has(name)) continue;
       seenNames.add(name);
-      const entry = byName.get(name);
+      const entry = objectsByName.get(name);
       // A replacement object is legitimately newer than the record.
       const isLate =
-        first.has(digest) && entry?.info !== undefined && entry.info.modified > record.info!.modified;
+        neededDigests.has(digest) && entry?.info !== undefined && entry.info.modified > record.info!.modified;
       yield { name, info: entry?.info, isDoubtful: entry?.isDoubtful ?? isLate };
     }
   }
@@ -152,7 +154,7 @@ export async function readObjectsNeededByAnyVersion(
 ): Promise<NeededObject[] | undefined> {
   const readings = [
     () => getObject({ storage }, record, MAX_RECORD_BYTES, signal),
-    ...(await olderVersions(storage, record, signal)).map(
+    ...(await listOlderVersions(storage, record, signal)).map(
       (version) => () => storage.versions!.get(record, version, { maxBytes: MAX_RECORD_BYTES, signal }),
     ),
   ];
@@ -166,7 +168,7 @@ export async function readObjectsNeededByAnyVersion(
   return neededObjects;
 }
 
-async function olderVersions(
+async function listOlderVersions(
   { versions }: Storage,
   record: string,
   signal: AbortSignal | undefined,

@@ -64,7 +64,7 @@ export async function surveyLocks(
   store: Pick<Store, 'storage'>,
   options: LockOptions = {},
 ): Promise<LockSurvey> {
-  const survey = newSurvey();
+  const survey = createLockSurvey();
   await visitLocks(store, options, survey, () => Promise.resolve());
   return survey;
 }
@@ -86,9 +86,9 @@ async function visitLocks(
   const recordUnreadable = (record: string): void => {
     countAndListName(survey.unreadable, record);
   };
-  const forgotten = ring && forgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
+  const readForgotten = ring && createForgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
   await forEachConcurrently(
-    listNeededObjects({ storage }, cluster, recordUnreadable, forgotten, signal),
+    listNeededObjects({ storage }, cluster, recordUnreadable, readForgotten, signal),
     { atOnce: REQUEST_CONCURRENCY },
     async (neededObject) => {
       const { name, info } = neededObject;
@@ -104,7 +104,7 @@ async function visitLocks(
   );
 }
 
-function forgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
+function createForgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
   return async (id) => {
     const cluster = clusterById(store, ring, id);
     return readForgottenIds(cluster, await listClusterObjects(cluster));
@@ -124,23 +124,23 @@ function addToSurvey(
   if (state?.mode === 'unknown') countAndListName(survey.unknown, name);
   if (isLocked(state, now)) survey.locked++;
   else countAndListName(survey.unlocked, name);
-  const until = state?.until;
-  if (until === undefined) return;
-  if (survey.soonest === undefined || until < survey.soonest) survey.soonest = until;
-  if (survey.latest === undefined || until > survey.latest) survey.latest = until;
+  const lockedUntil = state?.until;
+  if (lockedUntil === undefined) return;
+  if (survey.soonest === undefined || lockedUntil < survey.soonest) survey.soonest = lockedUntil;
+  if (survey.latest === undefined || lockedUntil > survey.latest) survey.latest = lockedUntil;
 }
 
-function newSurvey(): LockSurvey {
-  const emptyNameList = (): CountedNames => ({ count: 0, names: [] });
+function createLockSurvey(): LockSurvey {
+  const createEmptyNameList = (): CountedNames => ({ count: 0, names: [] });
   return {
     objects: 0,
     bytes: 0,
     locked: 0,
-    unlocked: emptyNameList(),
-    unknown: emptyNameList(),
-    missing: emptyNameList(),
-    doubtful: emptyNameList(),
-    unreadable: emptyNameList(),
+    unlocked: createEmptyNameList(),
+    unknown: createEmptyNameList(),
+    missing: createEmptyNameList(),
+    doubtful: createEmptyNameList(),
+    unreadable: createEmptyNameList(),
     soonest: undefined,
     latest: undefined,
   };
@@ -206,30 +206,30 @@ export async function extendLocks(
 ): Promise<ExtendedLocks> {
   const { days, signal, now = () => new Date() } = options;
   const lock = requireLockSupport(storage);
-  const before = newSurvey();
-  const failed: CountedNames = { count: 0, names: [] };
+  const initialSurvey = createLockSurvey();
+  const failures: CountedNames = { count: 0, names: [] };
   let reason: string | undefined;
-  let extended = 0;
+  let extendedCount = 0;
   let sufficientCount = 0;
   const startedAt = now().getTime();
   // Servers store whole seconds, and some reject fractions.
-  const until = new Date(Math.ceil((startedAt + days * DAY_MS) / 1000) * 1000);
+  const lockedUntil = new Date(Math.ceil((startedAt + days * DAY_MS) / 1000) * 1000);
   const halfLife = new Date(startedAt + (days * DAY_MS) / 2);
 
   const recordFailure = (name: string, error: unknown): void => {
     const failure = describeObjectError(error);
     reason ??= failure;
-    countAndListName(failed, name);
+    countAndListName(failures, name);
   };
 
-  await visitLocks({ storage }, options, before, async (lockedObject) => {
+  await visitLocks({ storage }, options, initialSurvey, async (lockedObject) => {
     if (!(await needsExtension(storage, lockedObject, halfLife, signal))) {
       sufficientCount++;
       return;
     }
     try {
-      await lock.extend(lockedObject.needed.name, until, { signal });
-      extended++;
+      await lock.extend(lockedObject.needed.name, lockedUntil, { signal });
+      extendedCount++;
     } catch (error) {
       recordFailure(lockedObject.needed.name, error);
     }
@@ -238,7 +238,14 @@ export async function extendLocks(
   await storage.versions
     ?.removed?.(KEYS_PREFIX, { signal, failIfDenied: true })
     .catch((error: unknown) => recordFailure('the older versions of deleted or overwritten objects', error));
-  return { before, until, extended, enough: sufficientCount, failed, reason };
+  return {
+    before: initialSurvey,
+    until: lockedUntil,
+    extended: extendedCount,
+    enough: sufficientCount,
+    failed: failures,
+    reason,
+  };
 }
 
 async function needsExtension(

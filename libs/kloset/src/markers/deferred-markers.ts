@@ -14,23 +14,23 @@ export function isStoreFull(error: unknown): boolean {
  */
 export function deferMarkersIfFull(store: Store): Store {
   const { storage } = store;
-  const deferred = new Map<string, ObjectInfo & { readonly bytes: Buffer }>();
+  const deferredMarkers = new Map<string, ObjectInfo & { readonly bytes: Buffer }>();
 
   const putOrDefer: Storage['put'] = async (name, parts, options) => {
-    if (deferred.has(name)) return 'exists';
+    if (deferredMarkers.has(name)) return 'exists';
     try {
       return await storage.put(name, parts, options);
     } catch (error) {
       if (!isStoreFull(error) || !['forgotten', 'accepted'].includes(parseObjectName(name).kind)) throw error;
       if ((await storage.stat(name, options)) !== undefined) return 'exists';
       const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
-      deferred.set(name, { name, size: bytes.length, modified: await storage.now(), bytes });
+      deferredMarkers.set(name, { name, size: bytes.length, modified: await storage.now(), bytes });
       return 'created';
     }
   };
 
   const list: Storage['list'] = async function* (prefix, options) {
-    const markers = [...deferred.values()]
+    const markers = [...deferredMarkers.values()]
       .filter(({ name }) => name.startsWith(prefix) && name > (options?.after ?? ''))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     for await (const info of storage.list(prefix, options)) {
@@ -41,12 +41,12 @@ export function deferMarkersIfFull(store: Store): Store {
   };
 
   async function writeDeferredMarkers(cluster: string): Promise<void> {
-    for (const { name, bytes } of deferred.values()) {
+    for (const { name, bytes } of deferredMarkers.values()) {
       const marker = parseObjectName(name);
       if (marker.cluster !== cluster) continue;
       try {
         await storage.put(name, bytes);
-        deferred.delete(name);
+        deferredMarkers.delete(name);
       } catch (error) {
         if (!isStoreFull(error)) throw error;
         // The next `forget` writes an `accepted` marker again, or asks for it.
@@ -69,10 +69,11 @@ export function deferMarkersIfFull(store: Store): Store {
       {
         put: putOrDefer,
         list,
-        get: async (name, range, options) => deferred.get(name)?.bytes ?? storage.get(name, range, options),
-        stat: async (name, options) => deferred.get(name) ?? storage.stat(name, options),
+        get: async (name, range, options) =>
+          deferredMarkers.get(name)?.bytes ?? storage.get(name, range, options),
+        stat: async (name, options) => deferredMarkers.get(name) ?? storage.stat(name, options),
         delete: (name, options) => {
-          deferred.delete(name);
+          deferredMarkers.delete(name);
           return storage.delete(name, options);
         },
         close: () => storage.close(),

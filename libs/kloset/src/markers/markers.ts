@@ -57,11 +57,11 @@ export async function putMarker(
 ): Promise<'created' | 'exists'> {
   const { ring, store } = cluster;
   const plaintext = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
-  const context = markerContext(cluster, kind, id, ring.epoch);
-  const packed = compressWithSize([plaintext]);
+  const context = buildMarkerContext(cluster, kind, id, ring.epoch);
+  const compressedBytes = compressWithSize([plaintext]);
   const body = UNENCRYPTED_KINDS.has(kind)
-    ? packed
-    : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, packed);
+    ? compressedBytes
+    : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, compressedBytes);
   const name = markerName(cluster.id, kind, id);
   const object = signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
   if ((await putObject(store, name, object)) === 'created') return 'created';
@@ -132,11 +132,11 @@ export function decryptMarker(cluster: Cluster, kind: MarkerKind, id: string, by
   const { ring } = cluster;
   const name = markerName(cluster.id, kind, id);
   const { epoch, body } = verifySignedObject(ring, cluster.id, { magic: 'KLM', kind, id }, bytes, name);
-  const context = markerContext(cluster, kind, id, epoch);
-  const packed = UNENCRYPTED_KINDS.has(kind)
+  const context = buildMarkerContext(cluster, kind, id, epoch);
+  const compressedBytes = UNENCRYPTED_KINDS.has(kind)
     ? body
     : decryptMetadata({ key: ring.metadataKey(cluster.id, epoch), context }, body);
-  return { ...parseMarkerFields(packed, name), epoch };
+  return { ...parseMarkerFields(compressedBytes, name), epoch };
 }
 
 /**
@@ -191,9 +191,9 @@ async function requireWrittenInEpoch(
   { epoch }: Marker,
 ): Promise<void> {
   if (epoch === ring.epoch) return;
-  const modified = (await store.storage.stat(name))?.modified;
+  const modifiedAt = (await store.storage.stat(name))?.modified;
   // No tolerance is needed: both times come from the store's clock, and a marker is a single write.
-  if (modified === undefined || !arrivedAfterEpochEnd(ring, epoch, modified, 0)) return;
+  if (modifiedAt === undefined || !arrivedAfterEpochEnd(ring, epoch, modifiedAt, 0)) return;
   throw new KlosetStoreError(
     'key.ended',
     `${name} was written with a maintenance key whose epoch had ended, so it is ignored.`,
@@ -239,7 +239,7 @@ export function isPinned(marker: Marker): boolean {
   return typeof marker['until'] !== 'string' || Date.parse(marker['until']) > Date.now();
 }
 
-function markerContext(
+function buildMarkerContext(
   { ring, id: cluster }: Cluster,
   kind: string,
   id: string,

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { CHUNK_KINDS, type ChunkKind, openChunk, encryptChunk } from './chunk-object.ts';
 
 const bundle = addEpoch(createMasterBundle());
-const ring = ownerRing(bundle);
+const ring = createOwnerRing(bundle);
 const here = { store: ring.store, cluster: ring.clusterIdOf('prod') };
 const keyIn = (epoch: number) => ({ ...here, epoch });
 const encrypt = (kind: ChunkKind, index: Uint8Array, values: Uint8Array, epoch = 2): Buffer =>
@@ -55,7 +55,7 @@ describe('a chunk', () => {
     expect(await captureErrorCode(() => open(object, { ...here, store: '0'.repeat(32) }).index())).toBe(
       'seal.does-not-open',
     );
-    const other = ownerRing(createMasterBundle());
+    const other = createOwnerRing(createMasterBundle());
     expect(
       await captureErrorCode(() => openChunk(object, () => other.dataPrivateKey(1), here, 'x').index()),
     ).toBe('seal.does-not-open');

@@ -5,7 +5,7 @@ import { compress, decompress, decompressAsync, releaseBuffer } from '../format/
 import { type PayloadSections } from '../format/rows-payload.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from './header.ts';
 import { decryptWithOneTimeKey, encryptWithOneTimeKey, TAG_BYTES } from '../crypto/encrypt-metadata.ts';
-import { CHUNK_SUITE, hpkeExporter, type HpkeExporter } from '../crypto/hpke-exporter.ts';
+import { CHUNK_SUITE, createHpkeExporter, type HpkeExporter } from '../crypto/hpke-exporter.ts';
 import {
   decryptionError,
   encodeContext,
@@ -83,13 +83,13 @@ export function encryptChunk(
     head.writeUInt32LE(plaintext.length, HEADER_BYTES + 1 + i * 8);
     head.writeUInt32LE(sections[i]!.length + SECTION_OVERHEAD, HEADER_BYTES + 5 + i * 8);
   });
-  const { enc, ciphertexts } = encryptSections(
+  const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     publicKey,
-    chunkContext(key),
+    buildChunkContext(key),
     sections.map((plaintext) => ({ plain: plaintext, aad: head })),
   );
   sections.forEach(releaseBuffer);
-  return [head, enc, ...ciphertexts];
+  return [head, encapsulatedKey, ...ciphertexts];
 }
 
 /**
@@ -182,11 +182,11 @@ function parseChunkPrefix(
   const kind = CHUNK_KINDS[reader.u8() - 1];
   if (kind === undefined) throw reader.malformedError('its kind is unknown');
   const sizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
-  const enc = reader.raw(ENC_BYTES);
+  const encapsulatedKey = reader.raw(ENC_BYTES);
   const opener = createSectionDecrypter(
     privateKeyOf(epoch),
-    enc,
-    chunkContext({ ...key, epoch }),
+    encapsulatedKey,
+    buildChunkContext({ ...key, epoch }),
     sizes.length,
   );
   return { kind, sizes, reader, opener, head: bytes.subarray(0, HEAD_BYTES) };
@@ -198,7 +198,7 @@ function parseChunkPrefix(
  * @param beginning at least the first {@link CHUNK_PREFIX_BYTES} bytes of the chunk
  * @throws `object.malformed`
  */
-export function bytesToIndexEnd(beginning: Uint8Array, name: string): number {
+export function readIndexEndOffset(beginning: Uint8Array, name: string): number {
   decodeHeader('KLC', beginning, name);
   const reader = new ByteReader(beginning.subarray(HEADER_BYTES + 1), name);
   reader.u32();
@@ -221,11 +221,11 @@ export function decryptIndexSection(
   name: string,
 ): Uint8Array {
   const { kind, sizes, reader, opener, head } = parseChunkPrefix(beginning, privateKeyOf, key, name);
-  const [{ plain, sealed }] = sizes as [(typeof sizes)[0]];
-  if (kind !== 'rows' || plain > MAX_INDEX)
+  const [{ plain: plainSize, sealed }] = sizes as [(typeof sizes)[0]];
+  if (kind !== 'rows' || plainSize > MAX_INDEX)
     throw decompressionError(name, new RangeError('it is not a chunk of rows'));
   try {
-    return decompress(opener.open(0, reader.raw(sealed), head), plain);
+    return decompress(opener.open(0, reader.raw(sealed), head), plainSize);
   } catch (cause) {
     throw cause instanceof KlosetStoreError ? cause : decompressionError(name, cause);
   }
@@ -238,7 +238,7 @@ function decompressionError(name: string, cause: unknown): KlosetStoreError {
   });
 }
 
-function chunkContext({ store, cluster, epoch }: ChunkKey): ObjectContext {
+function buildChunkContext({ store, cluster, epoch }: ChunkKey): ObjectContext {
   return { format: FORMAT_VERSION, store, cluster, kind: 'chunk', id: '', epoch };
 }
 
@@ -274,10 +274,10 @@ export function encryptSections(
   context: ObjectContext,
   sections: readonly PlainSection[],
 ): EncryptedSections {
-  const { sharedSecret, encapsulation } = xWingEncapsulate(parsedPublicKey(publicKey));
-  const exporter = hpkeExporter(CHUNK_SUITE, sharedSecret, encodeContext(context));
+  const { sharedSecret, encapsulation } = xWingEncapsulate(getParsedPublicKey(publicKey));
+  const exporter = createHpkeExporter(CHUNK_SUITE, sharedSecret, encodeContext(context));
   const ciphertexts = sections.map(({ plain, aad }, index) =>
-    encryptWithOneTimeKey(sectionKey(exporter, index, sections.length), aad ?? NO_AAD, plain),
+    encryptWithOneTimeKey(deriveSectionKey(exporter, index, sections.length), aad ?? NO_AAD, plain),
   );
   return { enc: encapsulation, ciphertexts };
 }
@@ -299,26 +299,26 @@ export function createSectionDecrypter(
   context: ObjectContext,
   count: number,
 ): SectionDecrypter {
-  const exporter = hpkeExporter(
+  const exporter = createHpkeExporter(
     CHUNK_SUITE,
-    decapsulateFor(privateKey, enc, context),
+    decapsulateSecret(privateKey, enc, context),
     encodeContext(context),
   );
   return {
     open(index, ciphertext, aad = NO_AAD) {
-      const plaintext = decryptWithOneTimeKey(sectionKey(exporter, index, count), aad, ciphertext);
+      const plaintext = decryptWithOneTimeKey(deriveSectionKey(exporter, index, count), aad, ciphertext);
       if (plaintext === undefined) throw decryptionError(context);
       return plaintext;
     },
   };
 }
 
-function sectionKey(exporter: HpkeExporter, index: number, count: number): Uint8Array {
+function deriveSectionKey(exporter: HpkeExporter, index: number, count: number): Uint8Array {
   return exporter(lengthPrefixed('etcd-kloset/v1/chunk-section', encodeU32(index), encodeU32(count)));
 }
 
-function decapsulateFor(privateKey: Uint8Array, enc: Uint8Array, context: ObjectContext): Uint8Array {
-  const key = parsedPrivateKey(privateKey);
+function decapsulateSecret(privateKey: Uint8Array, enc: Uint8Array, context: ObjectContext): Uint8Array {
+  const key = getParsedPrivateKey(privateKey);
   try {
     return xWingDecapsulate(key, enc);
   } catch (error) {
@@ -329,11 +329,11 @@ function decapsulateFor(privateKey: Uint8Array, enc: Uint8Array, context: Object
 const publicKeys = new WeakMap<Uint8Array, XWingPublicKey>();
 const privateKeys = new WeakMap<Uint8Array, XWingPrivateKey>();
 
-function parsedPublicKey(bytes: Uint8Array): XWingPublicKey {
+function getParsedPublicKey(bytes: Uint8Array): XWingPublicKey {
   return parseWithCache(publicKeys, bytes, parseXWingPublicKey);
 }
 
-function parsedPrivateKey(bytes: Uint8Array): XWingPrivateKey {
+function getParsedPrivateKey(bytes: Uint8Array): XWingPrivateKey {
   return parseWithCache(privateKeys, bytes, expandXWingSeed);
 }
 
@@ -344,7 +344,7 @@ function parseWithCache<Parsed>(
 ): Parsed {
   const cachedValue = cache.get(bytes);
   if (cachedValue !== undefined) return cachedValue;
-  const parsed = parse(bytes);
-  cache.set(bytes, parsed);
-  return parsed;
+  const parsedValue = parse(bytes);
+  cache.set(bytes, parsedValue);
+  return parsedValue;
 }

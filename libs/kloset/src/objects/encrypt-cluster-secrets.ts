@@ -21,15 +21,15 @@ export interface CredentialsKey {
 
 /** @throws KlosetStoreError `key.needs-writer`, `key.epoch` */
 export function encryptForWriters(key: CredentialsKey, plaintext: Uint8Array): Uint8Array {
-  return encryptMetadata(encryptionParams(key), plaintext);
+  return encryptMetadata(buildEncryptionParams(key), plaintext);
 }
 
 /** @throws KlosetStoreError `seal.does-not-open`, `key.needs-writer`, `key.epoch` */
 export function decryptForWriters(key: CredentialsKey, encrypted: Uint8Array): Uint8Array {
-  return decryptMetadata(encryptionParams(key), encrypted);
+  return decryptMetadata(buildEncryptionParams(key), encrypted);
 }
 
-function encryptionParams({
+function buildEncryptionParams({
   ring,
   cluster,
   epoch,

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import {
@@ -55,7 +55,7 @@ describe('packed bytes', () => {
 });
 
 const bundle = createMasterBundle();
-const ring = ownerRing(bundle);
+const ring = createOwnerRing(bundle);
 const cluster = ring.clusterIdOf('prod');
 const TABLE: MetadataKind = { magic: 'KLT', kind: 'table', id: '' };
 const NOTE: MetadataKind = { magic: 'KLN', kind: 'note', id: '20261124t193145123z-9f86d081' };
@@ -74,13 +74,13 @@ describe.each([
   it('can be decrypted only with its cluster’s keys, including after a rotation', async () => {
     const object = encrypt(what);
     expect(opened(object, what)).toEqual(plain);
-    expect(opened(object, what, ownerRing(addEpoch(bundle)))).toEqual(plain);
+    expect(opened(object, what, createOwnerRing(addEpoch(bundle)))).toEqual(plain);
     expect(opened(object, what, createCredentialRing(issueWriterCredential(bundle, 'prod')))).toEqual(plain);
-    const stranger = ownerRing(createMasterBundle());
+    const stranger = createOwnerRing(createMasterBundle());
     expect(await captureErrorCode(() => opened(object, what, stranger))).toBe('seal.does-not-open');
-    const older = ownerRing(bundle);
+    const older = createOwnerRing(bundle);
     expect(
-      await captureErrorCode(() => opened(encrypt(what, ownerRing(addEpoch(bundle))), what, older)),
+      await captureErrorCode(() => opened(encrypt(what, createOwnerRing(addEpoch(bundle))), what, older)),
     ).toBe('key.epoch');
   });
 

@@ -24,14 +24,14 @@ export function encryptObject(
   objectKind: MetadataKind,
   plaintext: readonly Uint8Array[],
 ): Uint8Array[] {
-  const encrypted = encryptMetadata(
+  const ciphertext = encryptMetadata(
     {
       key: ring.metadataKey(cluster, ring.epoch),
-      context: objectContext(ring.store, cluster, objectKind, ring.epoch),
+      context: buildObjectContext(ring.store, cluster, objectKind, ring.epoch),
     },
     compressWithSize(plaintext),
   );
-  const parts = [encodeHeader(objectKind.magic, ring.epoch), encrypted];
+  const parts = [encodeHeader(objectKind.magic, ring.epoch), ciphertext];
   return objectKind.id === '' ? parts : appendChecksumTrailer(parts);
 }
 
@@ -49,13 +49,16 @@ export function decryptObject(
   const body = objectKind.id === '' ? bytes : verifyChecksumTrailer(bytes, name);
   const epoch = decodeHeader(objectKind.magic, body, name);
   const plaintext = decryptMetadata(
-    { key: ring.metadataKey(cluster, epoch), context: objectContext(ring.store, cluster, objectKind, epoch) },
+    {
+      key: ring.metadataKey(cluster, epoch),
+      context: buildObjectContext(ring.store, cluster, objectKind, epoch),
+    },
     body.subarray(HEADER_BYTES),
   );
   return decompressWithSize(plaintext, name);
 }
 
-function objectContext(
+function buildObjectContext(
   store: string,
   cluster: string,
   { kind, id }: MetadataKind,

@@ -28,14 +28,14 @@ export function signObject(
   const signedBytes = Buffer.concat([encodeHeader(objectKind.magic, ring.epoch), body]);
   const signature = signInContext(
     ring.keeperKey(ring.epoch),
-    signedContext(ring, cluster, objectKind, ring.epoch),
+    buildSignedContext(ring, cluster, objectKind, ring.epoch),
     signedBytes,
   );
   return appendChecksumTrailer([signedBytes, signature]);
 }
 
 /** Builds an object with the same layout, but with a zero signature and epoch 1. This needs no key. */
-export function unsignedObject(magic: SignedKind['magic'], body: Uint8Array): Uint8Array[] {
+export function buildUnsignedObject(magic: SignedKind['magic'], body: Uint8Array): Uint8Array[] {
   return appendChecksumTrailer([encodeHeader(magic, 1), body, new Uint8Array(SIGNATURE_BYTES)]);
 }
 
@@ -55,7 +55,7 @@ export function verifySignedObject(
   const end = HEADER_BYTES + body.length;
   verifySignature(
     ring.keeperPublicKey(epoch),
-    signedContext(ring, cluster, objectKind, epoch),
+    buildSignedContext(ring, cluster, objectKind, epoch),
     bytes.subarray(0, end),
     bytes.subarray(end, end + SIGNATURE_BYTES),
   );
@@ -82,7 +82,7 @@ export function parseSignedObject(
   return { epoch, body: content.subarray(HEADER_BYTES, end) };
 }
 
-function signedContext(
+function buildSignedContext(
   { store }: KeyRing,
   cluster: string | undefined,
   { kind, id }: SignedKind,

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
@@ -8,7 +8,7 @@ import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { decryptMap, decryptSummary, parseSnapshotRecord, encryptRecord } from './snapshot-record.ts';
 
 const bundle = createMasterBundle();
-const ring = ownerRing(bundle);
+const ring = createOwnerRing(bundle);
 const cluster = ring.clusterIdOf('prod');
 const summary = sampleSummary();
 const digest = (text: string): string => hash('sha256', text, 'hex');
@@ -75,7 +75,10 @@ describe('a snapshot record', () => {
   });
 
   it('can be decrypted with a maintenance key, and by the owner after a rotation', () => {
-    for (const by of [createCredentialRing(issueMaintenanceCredential(bundle)), ownerRing(addEpoch(bundle))])
+    for (const by of [
+      createCredentialRing(issueMaintenanceCredential(bundle)),
+      createOwnerRing(addEpoch(bundle)),
+    ])
       expect(opened(object, summary.id, by).summary).toEqual(summary);
   });
 
@@ -93,7 +96,7 @@ describe('a snapshot record', () => {
     expect(await captureErrorCode(() => decryptMap(ring, elsewhere, summary.id, record, 'x'))).toBe(
       'seal.does-not-open',
     );
-    const stranger = ownerRing(createMasterBundle());
+    const stranger = createOwnerRing(createMasterBundle());
     expect(await captureErrorCode(() => opened(object, summary.id, stranger))).toBe('seal.does-not-open');
   });
 

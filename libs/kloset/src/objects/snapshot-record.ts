@@ -57,7 +57,7 @@ export function encryptRecord(
 ): Uint8Array[] {
   requireNameMatchesFolder(ring, cluster, summary.cluster, snapshotName(cluster, summary.id));
   const list = encodeNeededObjects(neededObjects);
-  const encrypt = (kind: string, id: string, plaintext: Uint8Array) =>
+  const encryptPart = (kind: string, id: string, plaintext: Uint8Array) =>
     encryptMetadata(
       {
         key: ring.metadataKey(cluster, ring.epoch),
@@ -65,8 +65,8 @@ export function encryptRecord(
       },
       compressWithSize([plaintext]),
     );
-  const encryptedSummary = encrypt('snapshot-summary', summary.id, encodeSummary(summary));
-  const encryptedMap = encrypt(
+  const encryptedSummary = encryptPart('snapshot-summary', summary.id, encodeSummary(summary));
+  const encryptedMap = encryptPart(
     'snapshot-map',
     mapId(summary.id, list),
     encodeSnapshotMap(map, neededObjects),

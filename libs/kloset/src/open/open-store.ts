@@ -170,12 +170,12 @@ export async function openStore(
     warn,
   };
   if (copies === undefined) return store;
-  let restoring: Promise<void> | undefined;
-  const withRestore: Store = {
+  let restorePromise: Promise<void> | undefined;
+  const restorableStore: Store = {
     ...store,
-    restoreRootFiles: () => (restoring ??= restoreLostRootFiles(withRestore, copies)),
+    restoreRootFiles: () => (restorePromise ??= restoreLostRootFiles(restorableStore, copies)),
   };
-  return withRestore;
+  return restorableStore;
 }
 
 /**
@@ -214,15 +214,15 @@ async function reconstructStoreFile(
 ): Promise<StoreFile> {
   if (error.code !== 'object.missing') throw error;
   const { url } = storage;
-  const first = await firstObject(storage);
-  if (first === undefined) {
+  const firstListedObject = await findFirstObject(storage);
+  if (firstListedObject === undefined) {
     throw new KlosetStoreError('store.not-a-store', `${url} is not a store: it has no ${STORE_FILE}`, {
       advice: 'Check the store URL, or create a store there with `etcd-kloset init`.',
     });
   }
   const [id, ...otherIds] = knownIds;
   if (id !== undefined && otherIds.length === 0) {
-    return buildStoreFile({ id, created: first.modified.toISOString() });
+    return buildStoreFile({ id, created: firstListedObject.modified.toISOString() });
   }
   throw new KlosetStoreError(
     'store.not-a-store',
@@ -236,14 +236,15 @@ async function reconstructStoreFile(
   );
 }
 
-async function firstObject(storage: Storage): Promise<ObjectInfo | undefined> {
-  let first: ObjectInfo | undefined;
+async function findFirstObject(storage: Storage): Promise<ObjectInfo | undefined> {
+  let firstListedObject: ObjectInfo | undefined;
   for (const prefix of [KEYS_PREFIX, CLUSTERS_PREFIX]) {
     for await (const info of storage.list(prefix)) {
-      if (first === undefined || info.modified < first.modified) first = info;
+      if (firstListedObject === undefined || info.modified < firstListedObject.modified)
+        firstListedObject = info;
       if (prefix === CLUSTERS_PREFIX) break;
     }
-    if (first !== undefined) return first;
+    if (firstListedObject !== undefined) return firstListedObject;
   }
   return undefined;
 }

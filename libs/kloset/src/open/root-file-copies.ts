@@ -83,15 +83,16 @@ export async function renewRootCopyIfDue(
   { roots }: Pick<ClusterListing, 'roots'>,
   now = new Date(),
 ): Promise<void> {
-  const [newest] = [...roots].sort(([, a], [, b]) => +b - +a);
-  if (newest !== undefined && +now - +newest[1] < RENEWED_AFTER_MS) return;
+  const [newestCopy] = [...roots].sort(([, a], [, b]) => +b - +a);
+  if (newestCopy !== undefined && +now - +newestCopy[1] < RENEWED_AFTER_MS) return;
   await runBestEffort(
     store,
     'The copies of kloset.json and the key files were not renewed',
     async (signal) => {
       const { storage } = store;
-      const before = newest && (await readRootCopy(storage, rootCopyName(id, newest[0]), signal));
-      const copies = before?.storeFile.store === store.id ? [before] : [];
+      const previousCopy =
+        newestCopy && (await readRootCopy(storage, rootCopyName(id, newestCopy[0]), signal));
+      const copies = previousCopy?.storeFile.store === store.id ? [previousCopy] : [];
       const files = await restoreAndReadRootFiles(store, copies, signal);
       await storage.put(
         rootCopyName(id, newTimestampedId(now)),
@@ -132,19 +133,19 @@ async function restoreAndReadRootFiles(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Uint8Array>> {
   const knownFiles = new Map(copies.flatMap(({ files }) => [...files]));
-  let existing: readonly ObjectInfo[];
+  let existingFiles: readonly ObjectInfo[];
   try {
-    existing = await listRootFiles(store.storage, signal);
+    existingFiles = await listRootFiles(store.storage, signal);
   } catch (error) {
     // Credentials that are limited to one cluster's folder cannot see newer files, so reuse the known ones.
     if (isStorageError(error) && error.code === 'storage.denied') return knownFiles;
     throw error;
   }
-  const lostFiles = findLostRootFiles(copies, collectObjectNames(existing));
+  const lostFiles = findLostRootFiles(copies, collectObjectNames(existingFiles));
   const hasFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
   await writeBackRootFiles(store, hasFile ? lostFiles : withStoreFile(store, lostFiles), signal);
   const files = new Map([
-    ...(await readIntactRootFiles(store.storage, existing, knownFiles, signal)),
+    ...(await readIntactRootFiles(store.storage, existingFiles, knownFiles, signal)),
     ...lostFiles,
   ]);
   warnIfNoKeyFile(store, [...files.keys()]);
@@ -164,9 +165,9 @@ function warnIfNoKeyFile({ storage, warn }: Store, names: readonly string[]): vo
  */
 export async function restoreLostRootFiles(store: Store, copies: readonly RootFilesCopy[]): Promise<void> {
   await runBestEffort(store, 'The lost root files of the store were not restored', async (signal) => {
-    const existing = collectObjectNames(await listRootFiles(store.storage, signal));
-    const lostFiles = findLostRootFiles(copies, existing);
-    warnIfNoKeyFile(store, [...existing, ...lostFiles.keys()]);
+    const existingNames = collectObjectNames(await listRootFiles(store.storage, signal));
+    const lostFiles = findLostRootFiles(copies, existingNames);
+    warnIfNoKeyFile(store, [...existingNames, ...lostFiles.keys()]);
     await writeBackRootFiles(store, withStoreFile(store, lostFiles), signal);
   });
 }
@@ -186,12 +187,12 @@ export async function writeBackRootFiles(
   files: ReadonlyMap<string, Uint8Array>,
   signal?: AbortSignal,
 ): Promise<void> {
-  const restored: string[] = [];
+  const writtenNames: string[] = [];
   for (const [name, bytes] of files) {
     try {
       const outcome = await storage.put(name, bytes, { signal });
       // If the file exists, either another process restored it or a damaged file is in its place.
-      if (outcome === 'created') restored.push(name);
+      if (outcome === 'created') writtenNames.push(name);
       else if (
         (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)))?.equals(bytes) !== true
       ) {
@@ -204,7 +205,7 @@ export async function writeBackRootFiles(
       warn?.(`${name} is missing from the store and could not be restored: ${describeError(error)}`);
     }
   }
-  const restoredNames = restored.filter(
+  const restoredNames = writtenNames.filter(
     (name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined,
   );
   if (restoredNames.length === 0) return;
@@ -233,11 +234,11 @@ export async function findObsoleteRootCopies(
   const listedFiles = await listRootFiles(store.storage, signal);
   const owners = withoutRemovedKeyFiles(listedFiles.map(({ name }) => stripKeysPrefix(name)));
   let completeCopies = 0;
-  for (const [at, name] of newestFirst.entries()) {
+  for (const [index, name] of newestFirst.entries()) {
     const copy = owners.length === 0 ? undefined : await readRootCopy(store.storage, name, signal);
     const isOfStore = copy?.storeFile.store === store.id;
     if (isOfStore && owners.every((each) => copy.files.has(KEYS_PREFIX + each))) completeCopies++;
-    if (completeCopies === 2) return newestFirst.slice(at + 1);
+    if (completeCopies === 2) return newestFirst.slice(index + 1);
   }
   return [];
 }
@@ -265,10 +266,10 @@ export async function removeKeyFiles(
     const marker = await createRemovalMarker(bundle, name, now);
     await storage.put(KEYS_PREFIX + marker.name, marker.bytes, { signal });
   }
-  const remaining = (await listRootFiles(storage, signal)).filter(
+  const remainingFiles = (await listRootFiles(storage, signal)).filter(
     ({ name }) => !names.includes(stripKeysPrefix(name)),
   );
-  const files = await readIntactRootFiles(storage, remaining, new Map(), signal);
+  const files = await readIntactRootFiles(storage, remainingFiles, new Map(), signal);
   const failures = await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, (cluster) =>
     replaceRootCopiesOfCluster(store, cluster, files, now, signal),
   );

@@ -25,7 +25,7 @@ export interface StoreFile {
 /** Encodes one line of JSON. Its `sha256` field is the hash of the same JSON without that field. */
 export function encodeStoreFile(file: StoreFile): Uint8Array {
   const fields = pickStoreFileFields(file);
-  return Buffer.from(`${JSON.stringify({ ...fields, sha256: checksum(fields) })}\n`);
+  return Buffer.from(`${JSON.stringify({ ...fields, sha256: computeChecksum(fields) })}\n`);
 }
 
 /** @throws `store.newer-format`, `object.rotten` */
@@ -64,7 +64,7 @@ function pickStoreFileFields({ format, suite, store, created }: StoreFile): Stor
   return { format, suite, store, created };
 }
 
-function checksum(file: StoreFile): string {
+function computeChecksum(file: StoreFile): string {
   return hash('sha256', JSON.stringify(file), 'hex');
 }
 
@@ -127,14 +127,14 @@ export function encodeRootCopy(
  * @throws `object.rotten`, `object.malformed`
  */
 export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
-  const parsed = parseJsonWithSchema(
+  const parsedCopy = parseJsonWithSchema(
     schema,
     verifyChecksumTrailer(bytes, name),
     name,
     'is not a copy of the root files of a store',
   );
   const files = new Map(
-    Object.entries(parsed.files).map(([each, base64]) => [each, Buffer.from(base64, 'base64')]),
+    Object.entries(parsedCopy.files).map(([each, base64]) => [each, Buffer.from(base64, 'base64')]),
   );
   return {
     name,
@@ -169,13 +169,13 @@ export function findLostRootFiles(
 ): Map<string, Buffer> {
   const allFiles = new Map(copies.flatMap(({ files }) => [...files]));
   const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
-  const removed = new Set(
+  const removedNames = new Set(
     [...listedNames, ...allFiles.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
   );
   return new Map(
     [...allFiles].filter(([name]) => {
       const digits = digestInKeyFileName(stripKeysPrefix(name));
-      return !listedNames.has(name) && (digits === undefined || !removed.has(digits));
+      return !listedNames.has(name) && (digits === undefined || !removedNames.has(digits));
     }),
   );
 }
@@ -204,8 +204,8 @@ export async function findRootCopies(
     if (result !== undefined) readableCopies.push(result);
     if (readableCopies.length >= ENOUGH_CLUSTERS && readableCopies.some(isExpected)) break;
   }
-  const matching = readableCopies.filter(isExpected);
-  const candidates = matching.length > 0 ? matching : readableCopies;
+  const matchingCopies = readableCopies.filter(isExpected);
+  const candidates = matchingCopies.length > 0 ? matchingCopies : readableCopies;
   const ids = new Set(candidates.map(({ storeFile }) => storeFile.store));
   if (ids.size > 1) throw ambiguousCopiesError(storage.url, [...ids]);
   return candidates;
@@ -218,18 +218,20 @@ async function findCopyInCluster(
   signal: AbortSignal | undefined,
 ): Promise<RootFilesCopy | undefined> {
   const listedFiles: ObjectInfo[] = [];
-  for await (const each of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal })) {
-    if (parseObjectName(each.name).kind === 'roots') listedFiles.push(each);
+  for await (const listedObject of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, {
+    signal,
+  })) {
+    if (parseObjectName(listedObject.name).kind === 'roots') listedFiles.push(listedObject);
   }
   const newestFirst = listedFiles.sort((a, b) => +b.modified - +a.modified).map(({ name }) => name);
   const olderCopies = newestFirst.splice(TRIED_FROM_EACH_END).slice(-TRIED_FROM_EACH_END);
-  let first: RootFilesCopy | undefined;
+  let firstCopy: RootFilesCopy | undefined;
   for (const name of [...newestFirst, ...olderCopies]) {
     const copy = await readRootCopy(storage, name, signal);
     if (copy !== undefined && isExpected(copy)) return copy;
-    first ??= copy;
+    firstCopy ??= copy;
   }
-  return first;
+  return firstCopy;
 }
 
 /**

@@ -3,9 +3,9 @@ import { snapshotName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { deletionTimings, readStoreClock } from '../store/store.ts';
+import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import {
-  deletionEntryForRecord,
+  buildDeletionEntryForRecord,
   listDeletionLists,
   restartGracePeriod,
   readUnverifiedDeletionList,
@@ -41,19 +41,19 @@ export async function confirmSnapshotKept(
   options: PruneWaitOptions = {},
 ): Promise<void> {
   const { storage } = folder.store;
-  const exists = async (): Promise<boolean> =>
+  const recordExists = async (): Promise<boolean> =>
     (await storage.stat(snapshotName(folder.id, snapshot))) !== undefined;
-  if (await exists()) {
+  if (await recordExists()) {
     const lists = await listDeletionLists(folder, options.signal);
     const now = await readStoreClock(folder.store);
-    const { digest } = deletionEntryForRecord(snapshot);
+    const { digest } = buildDeletionEntryForRecord(snapshot);
     const announcements = [Math.min(+now, findLastFlagDeletion(lists, 'records'))];
     for (const [id, writtenAt] of lists) {
-      if (+now - +writtenAt >= deletionTimings(folder.store).settledMs) continue;
+      if (+now - +writtenAt >= getDeletionTimings(folder.store).settledMs) continue;
       if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
         announcements.push(+writtenAt);
     }
-    if (!(await waitForRunningPrunes(folder, announcements, now, options)) || (await exists())) return;
+    if (!(await waitForRunningPrunes(folder, announcements, now, options)) || (await recordExists())) return;
   }
   throw new KlosetStoreError(
     'snapshot.not-found',
@@ -78,8 +78,8 @@ async function waitForRunningPrunes(
   now: Date,
   { signal, onWait }: PruneWaitOptions,
 ): Promise<boolean> {
-  const last = writeTimes.reduce<number>((latest, time) => Math.max(latest, +time), 0);
-  const leftMs = last + deletionTimings(store).settledMs - now.getTime();
+  const lastWriteMs = writeTimes.reduce<number>((latest, time) => Math.max(latest, +time), 0);
+  const leftMs = lastWriteMs + getDeletionTimings(store).settledMs - now.getTime();
   if (leftMs <= 0) return false;
   onWait?.(
     `a prune is running in ${store.storage.url}: waiting ${Math.ceil(leftMs / 1000)} s for it to finish its deletions`,
@@ -108,19 +108,19 @@ export async function listReusableObjects(
   folder: Folder,
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
-  const { graceMs, backupMs, settledMs } = deletionTimings(folder.store);
+  const { graceMs, backupMs, settledMs } = getDeletionTimings(folder.store);
   const lists = await listDeletionLists(folder, options.signal);
-  const since = await readStoreClock(folder.store);
-  const expiring = new Map<string, NeededObject>();
+  const storeTime = await readStoreClock(folder.store);
+  const expiringObjects = new Map<string, NeededObject>();
   for (const [id, writtenAt] of lists) {
     // The grace period of a newer list outlasts the time that the copy has to write its record.
-    if (+since - +writtenAt < graceMs - backupMs - settledMs) continue;
-    for (const object of await tryReadDeletionList(folder, id)) expiring.set(object.digest, object);
+    if (+storeTime - +writtenAt < graceMs - backupMs - settledMs) continue;
+    for (const object of await tryReadDeletionList(folder, id)) expiringObjects.set(object.digest, object);
   }
   return {
-    since,
+    since: storeTime,
     listing: await listClusterObjects(folder, options.signal),
-    expiring: [...expiring.values()],
+    expiring: [...expiringObjects.values()],
   };
 }
 
@@ -138,7 +138,7 @@ export async function protectFromPrune(
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
   const { store } = folder;
-  const isOld = +(await store.storage.now()) - +before.since > deletionTimings(store).backupMs / 2;
+  const isOld = +(await store.storage.now()) - +before.since > getDeletionTimings(store).backupMs / 2;
   const { since, listing, expiring } = isOld ? await listReusableObjects(folder, options) : before;
   const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
   if (!expiring.some(({ digest }) => neededDigests.has(digest)))
@@ -168,20 +168,20 @@ export async function listAfterCommit(
   options: ListAfterCommitOptions = {},
 ): Promise<ClusterListing> {
   const listing = await listClusterObjects(folder, options.signal);
-  const { backupMs, settledMs } = deletionTimings(folder.store);
-  const arrival = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
-  const duration = (id: string): number => arrival(id) - +(since.get(id) ?? NaN);
+  const { backupMs, settledMs } = getDeletionTimings(folder.store);
+  const getArrivalMs = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
+  const getDurationMs = (id: string): number => getArrivalMs(id) - +(since.get(id) ?? NaN);
   const isSafeBackup = (id: string): boolean => {
-    if (options.backup === undefined || !(duration(id) <= backupMs / 2)) return false;
+    if (options.backup === undefined || !(getDurationMs(id) <= backupMs / 2)) return false;
     // Every prune that has missed the new record has seen the parent, and the backup's own objects are too young.
     const { parent } = options.backup;
-    return parent === undefined || arrival(parent) + settledMs <= arrival(id);
+    return parent === undefined || getArrivalMs(parent) + settledMs <= getArrivalMs(id);
   };
   const flagDeletion = findLastFlagDeletion(listing.deletionLists, 'data');
   const announcements = [...since.keys()]
-    .filter((id) => flagDeletion + settledMs > arrival(id) && !isSafeBackup(id))
-    .map((id) => Math.min(flagDeletion, arrival(id)));
-  const isLate = [...since.keys()].some((id) => duration(id) > backupMs);
+    .filter((id) => flagDeletion + settledMs > getArrivalMs(id) && !isSafeBackup(id))
+    .map((id) => Math.min(flagDeletion, getArrivalMs(id)));
+  const isLate = [...since.keys()].some((id) => getDurationMs(id) > backupMs);
   if (!isLate && announcements.length === 0) return listing;
   const lists = isLate ? [...(await listDeletionLists(folder, options.signal)).values()] : [];
   await waitForRunningPrunes(

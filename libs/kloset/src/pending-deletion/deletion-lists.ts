@@ -11,7 +11,7 @@ import {
   verifySignedObject,
   parseSignedObject,
   signObject,
-  unsignedObject,
+  buildUnsignedObject,
 } from '../objects/signed-object.ts';
 import { type Cluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
@@ -27,7 +27,7 @@ const MAX_LIST_ENTRIES = 100_000;
  * Returns the list entry for a snapshot record that is about to be deleted. It looks like an empty table, so
  * that older versions ignore it.
  */
-export function deletionEntryForRecord(snapshot: string): NeededObject {
+export function buildDeletionEntryForRecord(snapshot: string): NeededObject {
   return { kind: 'table', digest: hash('sha256', snapshot, 'hex'), size: 0 };
 }
 
@@ -59,7 +59,7 @@ export async function restartGracePeriod(
   objects: readonly NeededObject[],
   now: Date,
 ): Promise<void> {
-  await putDeletionListsInBatches(folder, objects, now, (_, body) => unsignedObject('KLD', body));
+  await putDeletionListsInBatches(folder, objects, now, (_, body) => buildUnsignedObject('KLD', body));
 }
 
 async function putDeletionListsInBatches(
@@ -119,11 +119,12 @@ export class DeletionLists {
     this.#listTimesByObject = new Map();
     for (const list of this.#lists.values()) {
       for (const { digest } of list?.objects ?? []) {
-        const { written, isSigned } = list!;
-        const { last = written, signed } = this.#listTimesByObject.get(digest) ?? {};
+        const { written: writtenAt, isSigned } = list!;
+        const { last: lastListedAt = writtenAt, signed: signedAt } =
+          this.#listTimesByObject.get(digest) ?? {};
         this.#listTimesByObject.set(digest, {
-          last: written > last ? written : last,
-          signed: isSigned && (signed === undefined || written > signed) ? written : signed,
+          last: writtenAt > lastListedAt ? writtenAt : lastListedAt,
+          signed: isSigned && (signedAt === undefined || writtenAt > signedAt) ? writtenAt : signedAt,
         });
       }
     }
@@ -136,8 +137,8 @@ export class DeletionLists {
    * @param modified when the object was written. Lists from before that time refer to an earlier upload
    */
   pendingSince(digest: string, modified: Date): Date | undefined {
-    const { last, signed } = this.#listTimesByObject.get(digest) ?? {};
-    return signed === undefined || signed <= modified ? undefined : last;
+    const { last: lastListedAt, signed: signedAt } = this.#listTimesByObject.get(digest) ?? {};
+    return signedAt === undefined || signedAt <= modified ? undefined : lastListedAt;
   }
 
   /**

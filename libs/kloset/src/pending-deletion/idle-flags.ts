@@ -1,6 +1,6 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { deletionListName } from '../format/object-names.ts';
-import { unsignedObject } from '../objects/signed-object.ts';
+import { buildUnsignedObject } from '../objects/signed-object.ts';
 import { encodeNeededObjects } from '../objects/snapshot-record.ts';
 
 /**
@@ -57,7 +57,7 @@ export async function writeMissingIdleFlags(
 ): Promise<void> {
   const writeIfMissing = async (id: string): Promise<void> => {
     if (lists.has(id)) return;
-    const emptyList = unsignedObject('KLD', encodeNeededObjects([]));
+    const emptyList = buildUnsignedObject('KLD', encodeNeededObjects([]));
     await store.storage.put(deletionListName(folder, id), emptyList, { signal });
   };
   await Promise.all(Object.values(IDLE_FLAGS).map(writeIfMissing));

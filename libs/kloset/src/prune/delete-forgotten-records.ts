@@ -3,7 +3,7 @@ import { markerName, snapshotName } from '../format/object-names.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKept } from '../retention/snapshot-history.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
-import { deletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
+import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { announceWithFlag, filterWithoutOldLists } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { listRequiredError, notDeletedError, tooSlowError } from './prune-errors.ts';
@@ -14,20 +14,23 @@ export async function deleteForgottenRecords(
   folder: PruneListing,
   history: History,
 ): Promise<void> {
-  const { forgotten, forgottenIds, present, pinned } = history;
+  const { forgotten, forgottenIds, present: presentSnapshots, pinned } = history;
   // A forgotten record is deleted even if it cannot be decrypted.
   const candidates = folder.snapshots.filter((id) => forgottenIds.has(id));
   if (candidates.length === 0) return;
-  const anomaly = findAnomaly(present, { accepted: history.last?.arrived, every: history.last?.every });
+  const anomaly = findAnomaly(presentSnapshots, {
+    accepted: history.last?.arrived,
+    every: history.last?.every,
+  });
   if (anomaly !== undefined) {
     const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';
     run.recordFailure(notDeletedError(`no forgotten snapshot was deleted: ${anomaly.message}`, advice));
     return;
   }
-  const all = [...present, ...forgotten].sort((a, b) => +a.time - +b.time);
-  const keepReasons = await findAlwaysKept(run.cluster, all, folder.snapshots);
-  const hasVerifiedSnapshot = present.some(({ worth }) => worth === 2);
-  const removable = candidates.filter((id) => {
+  const allSnapshots = [...presentSnapshots, ...forgotten].sort((a, b) => +a.time - +b.time);
+  const keepReasons = await findAlwaysKept(run.cluster, allSnapshots, folder.snapshots);
+  const hasVerifiedSnapshot = presentSnapshots.some(({ worth }) => worth === 2);
+  const removableIds = candidates.filter((id) => {
     const reasons = [
       ...(keepReasons.get(id) ?? []).filter((reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot),
       ...(pinned.has(id) ? (['pinned'] as const) : []),
@@ -35,13 +38,13 @@ export async function deleteForgottenRecords(
     if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });
     return reasons.length === 0;
   });
-  let left = removable;
-  while (left.length > 0) {
-    const rest = new Set(left);
-    const isNeeded = run.needs.usedBy([...run.records].filter((id) => !rest.has(id)));
-    const isNeededByDeleted = run.needs.usedBy(left);
+  let remainingIds = removableIds;
+  while (remainingIds.length > 0) {
+    const remainingIdSet = new Set(remainingIds);
+    const isNeeded = run.needs.usedBy([...run.records].filter((id) => !remainingIdSet.has(id)));
+    const isNeededByDeleted = run.needs.usedBy(remainingIds);
     const announcement = [
-      ...left.map(deletionEntryForRecord),
+      ...remainingIds.map(buildDeletionEntryForRecord),
       ...run.needs.all.filter(
         ({ kind, digest }) =>
           folder[kind].has(digest) && isNeededByDeleted(kind, digest) && !isNeeded(kind, digest),
@@ -51,21 +54,25 @@ export async function deleteForgottenRecords(
     if (!(await run.tryWriting(() => run.announceDeletions(announcement)))) {
       flagDeletedAt = await announceWithFlag(run, 'records');
       if (flagDeletedAt === undefined) break;
-      const unlisted = await filterWithoutOldLists(run, folder, left, flagDeletedAt);
-      if (unlisted.length < left.length) run.recordFailure(listRequiredError(left.length - unlisted.length));
-      left = unlisted;
+      const unlistedIds = await filterWithoutOldLists(run, folder, remainingIds, flagDeletedAt);
+      if (unlistedIds.length < remainingIds.length)
+        run.recordFailure(listRequiredError(remainingIds.length - unlistedIds.length));
+      remainingIds = unlistedIds;
     }
-    left = await filterStillForgotten(run, left);
-    const before = left.length;
-    while (left.length > 0 && (await run.isAnnouncementFresh(flagDeletedAt))) {
-      await forEachConcurrently(left.slice(0, DELETE_CONCURRENCY), { atOnce: DELETE_CONCURRENCY }, (id) =>
-        deleteRecord(run, id, folder),
+    remainingIds = await filterStillForgotten(run, remainingIds);
+    const previousCount = remainingIds.length;
+    while (remainingIds.length > 0 && (await run.isAnnouncementFresh(flagDeletedAt))) {
+      await forEachConcurrently(
+        remainingIds.slice(0, DELETE_CONCURRENCY),
+        { atOnce: DELETE_CONCURRENCY },
+        (id) => deleteRecord(run, id, folder),
       );
-      left = left.slice(DELETE_CONCURRENCY);
+      remainingIds = remainingIds.slice(DELETE_CONCURRENCY);
       // Version 0.2.0 does not wait for an idle flag, so its pins are noticed as early as possible.
-      if (flagDeletedAt !== undefined && left.length > 0) left = await filterStillForgotten(run, left);
+      if (flagDeletedAt !== undefined && remainingIds.length > 0)
+        remainingIds = await filterStillForgotten(run, remainingIds);
     }
-    if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
+    if (remainingIds.length > 0 && remainingIds.length === previousCount) throw tooSlowError(run.cluster);
   }
   run.removed.sort();
 }
@@ -86,17 +93,17 @@ async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Prom
   if (run.options.dryRun) return [...ids];
   const { signal } = run.options;
   const listMarkerIds = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
-    const existing = new Set<string>();
+    const existingIds = new Set<string>();
     const prefix = markerName(run.cluster.id, kind, '');
-    for await (const { name } of run.cluster.store.storage.list(prefix, { signal })) existing.add(name);
-    return new Set(ids.filter((id) => existing.has(markerName(run.cluster.id, kind, id))));
+    for await (const { name } of run.cluster.store.storage.list(prefix, { signal })) existingIds.add(name);
+    return new Set(ids.filter((id) => existingIds.has(markerName(run.cluster.id, kind, id))));
   };
-  const forgotten = await listMarkerIds('forgotten');
+  const forgottenIds = await listMarkerIds('forgotten');
   const pins = await readMarkers(run.cluster, 'pinned', [...(await listMarkerIds('pinned'))]);
   return ids.filter((id) => {
     const pin = pins.get(id);
     const isKept = pin !== undefined && isPinned(pin);
     if (isKept) run.kept.push({ snapshot: id, reasons: ['pinned'] });
-    return forgotten.has(id) && !isKept;
+    return forgottenIds.has(id) && !isKept;
   });
 }

@@ -2,7 +2,7 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import { deletionListName, markerName } from '../format/object-names.ts';
 import { findObsoleteRootCopies } from '../open/root-file-copies.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
-import { deletionTimings } from '../store/store.ts';
+import { getDeletionTimings } from '../store/store.ts';
 import { findRestoredOriginals } from '../damage/replaced-object-markers.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
@@ -16,27 +16,29 @@ export async function deleteObsoleteMetadata(
   folder: PruneListing,
   began: Date,
 ): Promise<void> {
-  const existing = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
+  const existingIds = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
   const { markers } = folder;
   const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
-    markers[kind].filter((id) => !existing.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
+    markers[kind].filter((id) => !existingIds.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
   );
-  const restored = await findRestoredOriginals(
+  const restoredDigests = await findRestoredOriginals(
     run.cluster,
     markers.replaced.filter((digest) => !run.replacements.has(digest)),
   );
-  const replaced = markers.replaced
+  const replacedDigests = markers.replaced
     .filter(
-      (digest) => restored.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
+      (digest) =>
+        restoredDigests.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
     )
     .map((digest) => markerName(run.cluster.id, 'replaced', digest));
   const copies = await findObsoleteRootCopies(run.cluster, folder.roots, run.options.signal);
   const obsoleteLists = findObsoleteLists(run, folder, began);
   const isRecent =
-    obsoleteLists.length > 0 && (await run.isYoungerThan(began, deletionTimings(run.cluster.store).backupMs));
+    obsoleteLists.length > 0 &&
+    (await run.isYoungerThan(began, getDeletionTimings(run.cluster.store).backupMs));
   const lists = isRecent ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id)) : [];
   await forEachConcurrently(
-    [...orphanedMarkers, ...replaced, ...copies, ...lists],
+    [...orphanedMarkers, ...replacedDigests, ...copies, ...lists],
     { atOnce: DELETE_CONCURRENCY },
     async (name) => {
       await run.removals.delete(name, undefined);
@@ -53,7 +55,7 @@ export async function deleteObsoleteMetadata(
  * be running, because a copy must be able to see what that prune deletes.
  */
 function findObsoleteLists(run: PruneRun, folder: PruneListing, began: Date): string[] {
-  const { graceMs, settledMs } = deletionTimings(run.cluster.store);
+  const { graceMs, settledMs } = getDeletionTimings(run.cluster.store);
   const isPruneRunning = [...folder.deletionLists.values()].some(
     ({ modified }) => +began - +modified < settledMs,
   );

@@ -6,7 +6,7 @@ import { listSegmentsInObject } from '../change-log/segment-objects.ts';
 import { openSegments } from '../change-log/segment-rows.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { batchOfId, batchPrefix, createRollUpLookup, SERIES_MS } from '../format/change-log-names.ts';
-import { changeLogObjectName, isJoinedId, timeOfId } from '../format/object-names.ts';
+import { changeLogObjectName, isJoinedId, parseIdTime } from '../format/object-names.ts';
 import { readObject } from '../store/read-object.ts';
 import { SETTLED_MS } from './join-segments.ts';
 
@@ -34,19 +34,19 @@ export async function deleteRolledUpSegments(
   remove: (segments: readonly ListedSegment[]) => Promise<boolean>,
   signal: AbortSignal | undefined,
 ): Promise<RemainingSegments> {
-  const uncovered: ListedSegment[] = [];
+  const uncoveredSegments: ListedSegment[] = [];
   let refusedFromMs = Infinity;
-  const bySeries = [...Map.groupBy(recent, ({ id }) => batchOfId(id).series)].sort(([a], [b]) =>
+  const segmentsBySeries = [...Map.groupBy(recent, ({ id }) => batchOfId(id).series)].sort(([a], [b]) =>
     a < b ? -1 : 1,
   );
-  for (const [series, members] of bySeries) {
+  for (const [series, members] of segmentsBySeries) {
     // A merged object has the time of its last segment, which may be an hour later than the roll-up.
-    const nearby = ordinary.filter(({ id }) => {
-      const ageMs = +timeOfId(id) - +timeOfId(series);
+    const nearbySegments = ordinary.filter(({ id }) => {
+      const ageMs = +parseIdTime(id) - +parseIdTime(series);
       return ageMs >= 0 && ageMs < (isJoinedId(id) ? 2 : 1) * SERIES_MS;
     });
     const candidates: { readonly id: string; readonly object: ListedSegment }[] = [];
-    for (const object of nearby)
+    for (const object of nearbySegments)
       for (const { id } of await listSegmentsInObject(cluster, object, signal))
         candidates.push({ id, object });
     const findRollUp = createRollUpLookup(candidates.sort((a, b) => +a.object.modified - +b.object.modified));
@@ -57,11 +57,11 @@ export async function deleteRolledUpSegments(
         continue;
       if (object !== undefined && !intactIds.has(object))
         intactIds.set(object, await readIntactIds(cluster, object, signal));
-      if (object === undefined || !intactIds.get(object)!.has(id!)) uncovered.push(...batch);
-      else if (!(await remove(batch))) refusedFromMs = +timeOfId(series);
+      if (object === undefined || !intactIds.get(object)!.has(id!)) uncoveredSegments.push(...batch);
+      else if (!(await remove(batch))) refusedFromMs = +parseIdTime(series);
     }
   }
-  return { uncovered, refusedFromMs };
+  return { uncovered: uncoveredSegments, refusedFromMs };
 }
 
 /** Reads and verifies a whole object, and returns the ids of the segments in it that readers accept. */
@@ -70,11 +70,13 @@ async function readIntactIds(
   object: ListedSegment,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const open = (bytes: Buffer): string[] => {
+  const openAndListIds = (bytes: Buffer): string[] => {
     openSegments(cluster, object.id, bytes);
     return decodeValidHeaders(cluster, object, bytes).map(({ id }) => id);
   };
   const { store } = withoutCacheOrOlderVersions(cluster);
   const name = changeLogObjectName(cluster.id, object.id);
-  return new Set(await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, open, signal), signal));
+  return new Set(
+    await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, openAndListIds, signal), signal),
+  );
 }

@@ -1,8 +1,8 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { minimumStorageDays } from '@etcd-kloset/storage';
+import { getMinimumStorageDays } from '@etcd-kloset/storage';
 import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { deletionTimings, readStoreClock } from '../store/store.ts';
+import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
@@ -13,35 +13,39 @@ const DAY_MS = 86_400_000;
 
 /** Deletes the objects whose grace period has ended and that no record needs. */
 export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
-  const { graceMs, freshMs } = deletionTimings(run.cluster.store);
-  let left: NeededObject[] = [];
+  const { graceMs, freshMs } = getDeletionTimings(run.cluster.store);
+  let remainingObjects: NeededObject[] = [];
   for (const object of listUnneededObjects(run, folder)) {
     const { modified, storageClass } = folder[object.kind].get(object.digest)!;
-    const since = run.lists.pendingSince(object.digest, modified);
-    if (since === undefined || run.announcedDigests.has(object.digest)) continue;
-    const from = new Date(+since + graceMs);
-    const paidUntil = new Date(+modified + minimumStorageDays(storageClass) * DAY_MS);
-    if (now < from) run.removals.recordPostponed('grace', [object], from);
+    const pendingSince = run.lists.pendingSince(object.digest, modified);
+    if (pendingSince === undefined || run.announcedDigests.has(object.digest)) continue;
+    const deletableAt = new Date(+pendingSince + graceMs);
+    const paidUntil = new Date(+modified + getMinimumStorageDays(storageClass) * DAY_MS);
+    if (now < deletableAt) run.removals.recordPostponed('grace', [object], deletableAt);
     else if (paidUntil > now) run.removals.recordPostponed('minimum-storage', [object], paidUntil);
-    else left.push(object);
+    else remainingObjects.push(object);
   }
-  while (left.length > 0) {
+  while (remainingObjects.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await readStoreClock(run.cluster.store);
     // Since `folder` was listed, other prunes may have deleted an object and its list, so that a copy uploads it again.
-    const current = run.options.dryRun ? folder : await listForPrune(run.cluster, run.options.signal);
+    const currentListing = run.options.dryRun ? folder : await listForPrune(run.cluster, run.options.signal);
     await refreshRecordsAndLists(run);
-    left = left.filter(
-      (object) => current[object.kind].has(object.digest) && isGracePeriodOver(run, current, object, now),
+    remainingObjects = remainingObjects.filter(
+      (object) =>
+        currentListing[object.kind].has(object.digest) && isGracePeriodOver(run, currentListing, object, now),
     );
-    const before = left.length;
-    while (left.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
-      await forEachConcurrently(left.slice(0, DELETE_CONCURRENCY), { atOnce: DELETE_CONCURRENCY }, (object) =>
-        deleteObject(run, object),
+    const previousCount = remainingObjects.length;
+    while (remainingObjects.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
+      await forEachConcurrently(
+        remainingObjects.slice(0, DELETE_CONCURRENCY),
+        { atOnce: DELETE_CONCURRENCY },
+        (object) => deleteObject(run, object),
       );
-      left = left.slice(DELETE_CONCURRENCY);
+      remainingObjects = remainingObjects.slice(DELETE_CONCURRENCY);
     }
-    if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
+    if (remainingObjects.length > 0 && remainingObjects.length === previousCount)
+      throw tooSlowError(run.cluster);
   }
 }
 
@@ -56,9 +60,9 @@ export function isGracePeriodOver(
   { kind, digest }: NeededObject,
   now: Date,
 ): boolean {
-  const since = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
-  const { graceMs } = deletionTimings(run.cluster.store);
-  return since !== undefined && +now - +since >= graceMs && !run.isNeeded(kind, digest);
+  const pendingSince = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
+  const { graceMs } = getDeletionTimings(run.cluster.store);
+  return pendingSince !== undefined && +now - +pendingSince >= graceMs && !run.isNeeded(kind, digest);
 }
 
 /**
@@ -66,18 +70,18 @@ export function isGracePeriodOver(
  * it may belong to a running backup.
  */
 export async function scheduleDeletions(run: PruneRun, folder: PruneListing): Promise<void> {
-  const { backupMs, graceMs } = deletionTimings(run.cluster.store);
+  const { backupMs, graceMs } = getDeletionTimings(run.cluster.store);
   const now = await run.cluster.store.storage.now();
-  const scheduled = listUnneededObjects(run, folder).filter(({ kind, digest }) => {
+  const scheduledObjects = listUnneededObjects(run, folder).filter(({ kind, digest }) => {
     const { modified } = folder[kind].get(digest)!;
     if (run.lists.pendingSince(digest, modified) !== undefined && !run.announcedDigests.has(digest))
       return false;
     return run.needs.get(kind, digest) !== undefined || +now - +modified >= backupMs;
   });
-  const unwritten = scheduled.filter(({ digest }) => !run.announcedDigests.has(digest));
-  if (!run.options.dryRun && unwritten.length > 0)
-    await putDeletionList(run.cluster, unwritten, run.options.now());
-  run.removals.recordPostponed('grace', scheduled, new Date(+now + graceMs));
+  const unannouncedObjects = scheduledObjects.filter(({ digest }) => !run.announcedDigests.has(digest));
+  if (!run.options.dryRun && unannouncedObjects.length > 0)
+    await putDeletionList(run.cluster, unannouncedObjects, run.options.now());
+  run.removals.recordPostponed('grace', scheduledObjects, new Date(+now + graceMs));
 }
 
 export function listUnneededObjects(run: PruneRun, folder: PruneListing): NeededObject[] {

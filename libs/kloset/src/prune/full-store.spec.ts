@@ -14,7 +14,7 @@ import {
   writeMissingIdleFlags,
 } from '../pending-deletion/idle-flags.ts';
 import { forgetSnapshot, pinSnapshot } from '../retention/pin-or-forget-one.ts';
-import { deletionTimings } from '../store/store.ts';
+import { getDeletionTimings } from '../store/store.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
 import { DELETE_CONCURRENCY, type PrunedCluster } from './prune-run.ts';
@@ -191,7 +191,7 @@ describe('prune in a store that rejects every write', () => {
       const last = forgotten.at(-1)!;
       await forgetAndPrune(forgotten, async (name) => {
         if (!name.endsWith(`/snapshots/${forgotten[0]!.summary.id}`)) return;
-        const pace = { ...deletionTimings(test.store), settledMs: 0 };
+        const pace = { ...getDeletionTimings(test.store), settledMs: 0 };
         await pinSnapshot({ ...cluster, store: { ...test.store, pace } }, last.summary.id);
       });
       expect(await listSnapshots()).toEqual([last.summary.id, expect.any(String)]);

@@ -13,7 +13,7 @@ import {
   type IdleFlag,
   writeMissingIdleFlags,
 } from '../pending-deletion/idle-flags.ts';
-import { deletionTimings, readStoreClock, type Store } from '../store/store.ts';
+import { getDeletionTimings, readStoreClock, type Store } from '../store/store.ts';
 import { deleteObject, isGracePeriodOver, listUnneededObjects } from './delete-unneeded-objects.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { cannotAnnounceError, tooSlowError } from './prune-errors.ts';
@@ -85,16 +85,16 @@ export async function filterWithoutOldLists(
   ids: readonly string[],
   now: Date,
 ): Promise<string[]> {
-  const { graceMs, backupMs, settledMs } = deletionTimings(run.cluster.store);
+  const { graceMs, backupMs, settledMs } = getDeletionTimings(run.cluster.store);
   await run.lists.refresh(await listDeletionLists(run.cluster, run.options.signal));
-  const expiring = run.needs.all.filter(({ kind, digest }) => {
-    const since = run.lists.pendingSince(digest, folder[kind].get(digest)?.modified ?? now);
-    return since !== undefined && +now - +since >= graceMs - backupMs - 2 * settledMs;
+  const expiringObjects = run.needs.all.filter(({ kind, digest }) => {
+    const pendingSince = run.lists.pendingSince(digest, folder[kind].get(digest)?.modified ?? now);
+    return pendingSince !== undefined && +now - +pendingSince >= graceMs - backupMs - 2 * settledMs;
   });
-  if (expiring.length === 0) return [...ids];
+  if (expiringObjects.length === 0) return [...ids];
   return ids.filter((id) => {
     const isUsed = run.needs.usedBy([id]);
-    return !expiring.some(({ kind, digest }) => isUsed(kind, digest));
+    return !expiringObjects.some(({ kind, digest }) => isUsed(kind, digest));
   });
 }
 
@@ -126,25 +126,25 @@ export function listFreeableObjects(
  */
 export async function freeSpace(run: PruneRun, before: PruneListing, now: Date): Promise<PruneListing> {
   const folder = await listForPrune(run.cluster, run.options.signal);
-  const remaining = { ...folder, chunk: new Map(folder.chunk), table: new Map(folder.table) };
-  let left = listFreeableObjects(run, folder, before, now);
-  while (left.length > 0) {
+  const remainingListing = { ...folder, chunk: new Map(folder.chunk), table: new Map(folder.table) };
+  let remainingObjects = listFreeableObjects(run, folder, before, now);
+  while (remainingObjects.length > 0) {
     const announcedAt = await announceWithFlag(run, 'data');
     if (announcedAt === undefined) break;
     // A listing is not atomic. One can miss both a new record and its parent, which another prune deletes meanwhile.
     await refreshRecordsAndLists(run);
-    left = await filterStillUnneeded(run, left);
-    const count = left.length;
-    while (left.length > 0 && (await run.isAnnouncementFresh(announcedAt))) {
-      const batch = left.splice(0, DELETE_CONCURRENCY);
+    remainingObjects = await filterStillUnneeded(run, remainingObjects);
+    const count = remainingObjects.length;
+    while (remainingObjects.length > 0 && (await run.isAnnouncementFresh(announcedAt))) {
+      const batch = remainingObjects.splice(0, DELETE_CONCURRENCY);
       await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) => deleteObject(run, object));
-      for (const { kind, digest } of batch) remaining[kind].delete(digest);
+      for (const { kind, digest } of batch) remainingListing[kind].delete(digest);
       // Version 0.2.0 does not wait for an idle flag, so its copies are noticed as early as possible.
-      if (left.length > 0) left = await filterStillUnneeded(run, left);
+      if (remainingObjects.length > 0) remainingObjects = await filterStillUnneeded(run, remainingObjects);
     }
-    if (left.length > 0 && left.length === count) throw tooSlowError(run.cluster);
+    if (remainingObjects.length > 0 && remainingObjects.length === count) throw tooSlowError(run.cluster);
   }
-  return remaining;
+  return remainingListing;
 }
 
 async function filterStillUnneeded(run: PruneRun, objects: readonly NeededObject[]): Promise<NeededObject[]> {
@@ -162,7 +162,7 @@ function findPossibleParents(
   { snapshots, arrivals }: PruneListing,
   now: Date,
 ): { readonly parents: readonly string[]; readonly writtenBefore: Date } {
-  const earliestStart = new Date(+now - deletionTimings(run.cluster.store).backupMs);
+  const earliestStart = new Date(+now - getDeletionTimings(run.cluster.store).backupMs);
   const isRecent = (id: string): boolean => arrivals.get(id)! > earliestStart;
   const oldestParent = snapshots.findLast((id) => !isRecent(id) && !isBackdatedId(id));
   const parents = snapshots.filter((id) => id === oldestParent || isRecent(id));

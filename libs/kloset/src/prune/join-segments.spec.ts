@@ -5,7 +5,7 @@ import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { changeLogObjectName, isJoinedId } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { splitSegmentObject, putSegment } from '../change-log/segment.ts';
 import { joinSegments } from '../change-log/joined-segments.ts';
@@ -198,7 +198,7 @@ describe('joining change-log segments', () => {
     const thief = cluster;
     const good = await followTimes(3);
     const ended = addEpoch(test.bundle, clock.now);
-    cluster = { ...cluster, ring: ownerRing(ended) };
+    cluster = { ...cluster, ring: createOwnerRing(ended) };
     advanceMinutes(61);
     const late = [await follow(thief), await follow(thief)].sort();
     expect(await validSegmentIds()).toEqual(good);
@@ -228,7 +228,7 @@ describe('joining change-log segments', () => {
     const ids = await followTimes(3);
     const { id, parts } = joinSegments(cluster, await readForJoining(ids));
     const ended = addEpoch(test.bundle, clock.now);
-    cluster = { ...cluster, ring: ownerRing(ended) };
+    cluster = { ...cluster, ring: createOwnerRing(ended) };
     advanceMinutes(1);
     await test.storage.put(changeLogObjectName(cluster.id, id), parts);
     for (let hour = 0; hour < 2; hour++) {
@@ -252,7 +252,7 @@ describe('joining change-log segments', () => {
     await keep();
     const before = await objects();
     const rotated = addEpoch(test.bundle, clock.now);
-    cluster = { ...cluster, ring: ownerRing(rotated) };
+    cluster = { ...cluster, ring: createOwnerRing(rotated) };
     await keep(rotated);
     expect((await objects()).joined).toHaveLength(2);
     for (let hour = 0; hour < 2; hour++) await keep(rotated);
@@ -280,7 +280,7 @@ describe('joining change-log segments', () => {
     advanceMinutes(1);
     const rotated = addEpoch(test.bundle, clock.now);
     const thief = cluster;
-    cluster = { ...cluster, ring: ownerRing(rotated) };
+    cluster = { ...cluster, ring: createOwnerRing(rotated) };
     advanceMinutes(1);
     await put(thief, all.slice(0, 2));
     for (let hour = 0; hour < 3; hour++) {

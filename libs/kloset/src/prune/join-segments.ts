@@ -1,6 +1,6 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, hourOfId, isJoinedId, segmentIdOf } from '../format/object-names.ts';
+import { changeLogObjectName, getIdHour, isJoinedId, getSegmentId } from '../format/object-names.ts';
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
@@ -47,23 +47,23 @@ export async function joinOldSegments(
   signal: AbortSignal | undefined,
 ): Promise<readonly Covered[]> {
   const isOldEnoughToJoin = ({ modified }: ListedSegment): boolean => +now - +modified >= SETTLED_MS;
-  const signed = await renewSignaturesAfterRotation(cluster, listed, now, signal);
-  const covered = signed.filter(({ by }) => isOldEnoughToJoin(by));
-  for (const hour of Map.groupBy(listed, ({ id }) => hourOfId(id)).values()) {
+  const renewedObjects = await renewSignaturesAfterRotation(cluster, listed, now, signal);
+  const coveredObjects = renewedObjects.filter(({ by }) => isOldEnoughToJoin(by));
+  for (const hour of Map.groupBy(listed, ({ id }) => getIdHour(id)).values()) {
     signal?.throwIfAborted();
-    const joined = hour.filter(({ id }) => isJoinedId(id));
-    let single = hour.filter(({ id }) => !isJoinedId(id));
-    for (const joinedObject of single.length === 0 ? [] : joined) {
+    const joinedObjects = hour.filter(({ id }) => isJoinedId(id));
+    let singleSegments = hour.filter(({ id }) => !isJoinedId(id));
+    for (const joinedObject of singleSegments.length === 0 ? [] : joinedObjects) {
       const containedIds = await readSegmentIds(cluster, joinedObject, signal);
-      const segments = single.filter(({ id }) => containedIds.has(segmentIdOf(id)));
+      const segments = singleSegments.filter(({ id }) => containedIds.has(getSegmentId(id)));
       if (segments.length > 0 && isOldEnoughToJoin(joinedObject))
-        covered.push({ by: joinedObject, segments });
-      single = single.filter(({ id }) => !containedIds.has(segmentIdOf(id)));
+        coveredObjects.push({ by: joinedObject, segments });
+      singleSegments = singleSegments.filter(({ id }) => !containedIds.has(getSegmentId(id)));
     }
-    if (!single.every(isOldEnoughToJoin)) continue;
-    for (const part of groupBySize(single)) await writeJoinedObject(cluster, part, signal);
+    if (!singleSegments.every(isOldEnoughToJoin)) continue;
+    for (const part of groupBySize(singleSegments)) await writeJoinedObject(cluster, part, signal);
   }
-  return covered;
+  return coveredObjects;
 }
 
 /**
@@ -79,30 +79,30 @@ async function renewSignaturesAfterRotation(
   signal: AbortSignal | undefined,
 ): Promise<readonly Covered[]> {
   const epochStarts = cluster.ring.epochs.slice(1).map(({ created }) => Date.parse(created));
-  const rotated = epochStarts.findLast((each) => each <= now.getTime()) ?? -Infinity;
-  const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotated;
-  const joined = listed.filter(({ id }) => isJoinedId(id));
-  const signed = Map.groupBy(
-    joined.filter((each) => !predatesRotation(each)),
-    ({ id }) => hourOfId(id),
+  const rotatedAtMs = epochStarts.findLast((each) => each <= now.getTime()) ?? -Infinity;
+  const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotatedAtMs;
+  const joinedObjects = listed.filter(({ id }) => isJoinedId(id));
+  const signedObjectsByHour = Map.groupBy(
+    joinedObjects.filter((each) => !predatesRotation(each)),
+    ({ id }) => getIdHour(id),
   );
-  const covered: Covered[] = [];
+  const coveredObjects: Covered[] = [];
   const limits = {
     atOnce: READ_CONCURRENCY,
     bytes: 2 * MAX_BYTES,
     sizeOf: ({ size }: ListedSegment) => size,
   };
-  await forEachConcurrently(joined.filter(predatesRotation), limits, async (each) => {
+  await forEachConcurrently(joinedObjects.filter(predatesRotation), limits, async (each) => {
     const containingObject = await findContainingObject(
       cluster,
       each,
-      signed.get(hourOfId(each.id)) ?? [],
+      signedObjectsByHour.get(getIdHour(each.id)) ?? [],
       signal,
     );
     if (containingObject === undefined) await rejoinIntactSegments(cluster, each.id, signal);
-    else covered.push({ by: containingObject, segments: [each] });
+    else coveredObjects.push({ by: containingObject, segments: [each] });
   });
-  return covered;
+  return coveredObjects;
 }
 
 /** Finds one of `others` that contains every segment of `object`. */
@@ -115,9 +115,9 @@ async function findContainingObject(
   if (others.length === 0) return undefined;
   const segmentIds = [...(await readSegmentIds(cluster, object, signal))];
   if (segmentIds.length === 0) return undefined;
-  for (const other of others) {
-    const ids = await readSegmentIds(cluster, other, signal);
-    if (segmentIds.every((id) => ids.has(id))) return other;
+  for (const otherObject of others) {
+    const ids = await readSegmentIds(cluster, otherObject, signal);
+    if (segmentIds.every((id) => ids.has(id))) return otherObject;
   }
   return undefined;
 }
@@ -138,13 +138,13 @@ async function readSegmentIds(
 /** Splits segments into groups that each fit into one joined object. */
 function groupBySize(segments: readonly ListedSegment[]): readonly (readonly ListedSegment[])[] {
   const parts: ListedSegment[][] = [];
-  let left = 0;
+  let remainingBytes = 0;
   for (const segment of segments) {
-    left -= segment.size;
-    if (left >= 0) parts.at(-1)!.push(segment);
+    remainingBytes -= segment.size;
+    if (remainingBytes >= 0) parts.at(-1)!.push(segment);
     else {
       parts.push([segment]);
-      left = MAX_BYTES - segment.size;
+      remainingBytes = MAX_BYTES - segment.size;
     }
   }
   return parts;
@@ -165,17 +165,21 @@ async function writeJoinedObject(
   const bytes = listed.reduce((sum, { size }) => sum + size, 0);
   // Use a separate memory budget, because each read below also reserves memory.
   await withMemoryBudget(`${storage.url}#joined`, bytes, async () => {
-    const read = (each: ListedSegment) => ignoreObjectError(readForJoining(cluster, each, signal), signal);
-    const segments = (await mapConcurrently(listed, READ_CONCURRENCY, read)).filter(
+    const tryReadForJoining = (each: ListedSegment) =>
+      ignoreObjectError(readForJoining(cluster, each, signal), signal);
+    const segments = (await mapConcurrently(listed, READ_CONCURRENCY, tryReadForJoining)).filter(
       (each) => each !== undefined,
     );
     // Segments written with a retired key are invalid. They stay single until they expire.
-    const valid = segments.filter(
+    const validSegments = segments.filter(
       ({ epoch, arrived }) => !arrivedAfterEpochEnd(cluster.ring, epoch, arrived),
     );
-    if (valid.length < (hasRecent ? 1 : 2) && valid.every(({ epoch }) => epoch === cluster.ring.epoch))
+    if (
+      validSegments.length < (hasRecent ? 1 : 2) &&
+      validSegments.every(({ epoch }) => epoch === cluster.ring.epoch)
+    )
       return;
-    const { id, parts } = joinSegments(cluster, valid);
+    const { id, parts } = joinSegments(cluster, validSegments);
     await storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
   });
 }
@@ -190,12 +194,18 @@ function readForJoining(
   signal: AbortSignal | undefined,
 ): Promise<(JoinedSegment & { readonly chunk: Uint8Array }) | undefined> {
   const name = changeLogObjectName(cluster.id, id);
-  const open = (bytes: Buffer) => {
-    const { chunk, epoch, missed } = openSegment(cluster, id, bytes);
-    if (missed !== undefined) return undefined;
-    return { id: segmentIdOf(id), arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
+  const openSegmentBytes = (bytes: Buffer) => {
+    const { chunk, epoch, missed: retraction } = openSegment(cluster, id, bytes);
+    if (retraction !== undefined) return undefined;
+    return { id: getSegmentId(id), arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
   };
-  return readObject(withoutCacheOrOlderVersions(cluster).store, name, SEGMENT_BYTES, open, signal);
+  return readObject(
+    withoutCacheOrOlderVersions(cluster).store,
+    name,
+    SEGMENT_BYTES,
+    openSegmentBytes,
+    signal,
+  );
 }
 
 /** Reads and verifies a whole joined object. Call this before deleting the single segments in it. */
@@ -205,7 +215,9 @@ export async function isJoinedObjectIntact(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const { store } = withoutCacheOrOlderVersions(cluster);
-  const open = (bytes: Buffer): boolean => openSegments(cluster, id, bytes).length > 0;
+  const hasSegments = (bytes: Buffer): boolean => openSegments(cluster, id, bytes).length > 0;
   const name = changeLogObjectName(cluster.id, id);
-  return (await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, open, signal), signal)) ?? false;
+  return (
+    (await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, hasSegments, signal), signal)) ?? false
+  );
 }

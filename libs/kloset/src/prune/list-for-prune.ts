@@ -1,6 +1,6 @@
 import { type ObjectInfo } from '@etcd-kloset/storage';
 import { clusterPrefix, type MarkerKind, parseObjectName } from '../format/object-names.ts';
-import { type Cluster, type ClusterListing, emptyMarkerIds } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing, createEmptyMarkerIds } from '../cluster/cluster-folder.ts';
 import { listWithinMemoryLimit } from '../store/read-object.ts';
 
 /** A cluster's listing with the size, time and storage class of each object, as prune needs it. */
@@ -23,9 +23,9 @@ export async function listForPrune(
   const deletionLists = new Map<string, ObjectInfo>();
   const record = new Map<string, ObjectInfo>();
   const roots = new Map<string, Date>();
-  const markers = emptyMarkerIds();
+  const markers = createEmptyMarkerIds();
   const notes: string[] = [];
-  const unknown: string[] = [];
+  const unknownNames: string[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
     const name = parseObjectName(info.name);
     if (name.kind === 'chunk') chunk.set(name.id, info);
@@ -35,7 +35,7 @@ export async function listForPrune(
     else if (name.kind === 'roots') roots.set(name.id, info.modified);
     else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
     else if (name.kind === 'note') notes.push(name.id);
-    else if (name.kind === 'unknown') unknown.push(info.name);
+    else if (name.kind === 'unknown') unknownNames.push(info.name);
   }
   const arrivals = new Map([...record].map(([snapshot, { modified }]) => [snapshot, modified]));
   return {
@@ -46,7 +46,7 @@ export async function listForPrune(
     notes,
     markers,
     roots,
-    unknown,
+    unknown: unknownNames,
     arrivals,
     snapshots: [...record.keys()].sort(),
   };

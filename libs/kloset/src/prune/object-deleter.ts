@@ -1,6 +1,6 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import { isObjectError, type KlosetStoreError } from '../errors.ts';
-import { deletionTimings, type Store } from '../store/store.ts';
+import { getDeletionTimings, type Store } from '../store/store.ts';
 import { notDeletedError } from './prune-errors.ts';
 
 export interface Amount {
@@ -57,7 +57,7 @@ export class ObjectDeleter {
     signal?.throwIfAborted();
     if (dryRun) return true;
     const store = this.#store;
-    const timeout = AbortSignal.timeout(deletionTimings(store).freshMs);
+    const timeout = AbortSignal.timeout(getDeletionTimings(store).freshMs);
     try {
       await store.storage.delete(name, {
         signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
@@ -98,13 +98,15 @@ export class ObjectDeleter {
     from: Date | undefined,
   ): void {
     if (objects.length === 0) return;
-    const previous = this.#waiting.get(why);
-    const first =
-      previous?.from === undefined || (from !== undefined && from < previous.from) ? from : previous.from;
+    const previousTotals = this.#waiting.get(why);
+    const earliestTime =
+      previousTotals?.from === undefined || (from !== undefined && from < previousTotals.from)
+        ? from
+        : previousTotals.from;
     this.#waiting.set(why, {
-      objects: (previous?.objects ?? 0) + objects.length,
-      bytes: (previous?.bytes ?? 0) + objects.reduce((bytes, { size }) => bytes + size, 0),
-      from: first,
+      objects: (previousTotals?.objects ?? 0) + objects.length,
+      bytes: (previousTotals?.bytes ?? 0) + objects.reduce((bytes, { size }) => bytes + size, 0),
+      from: earliestTime,
     });
   }
 }

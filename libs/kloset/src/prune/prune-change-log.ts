@@ -1,7 +1,7 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { changeLogNeededSince } from '../change-log/segment-header-summaries.ts';
 import { isObjectError } from '../errors.ts';
-import { changeLogObjectName, timeOfId } from '../format/object-names.ts';
+import { changeLogObjectName, parseIdTime } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { selectCurrentIndexes } from '../change-log/header-index.ts';
 import {
@@ -11,7 +11,13 @@ import {
   sortBySegmentId,
 } from '../change-log/list-change-log.ts';
 import { indexAllPeriods } from '../change-log/update-header-indexes.ts';
-import { isIndexId, isRecentId, periodOfIndex, SERIES_MS, seriesPrefix } from '../format/change-log-names.ts';
+import {
+  isIndexId,
+  isRecentId,
+  parseIndexPeriod,
+  SERIES_MS,
+  seriesPrefix,
+} from '../format/change-log-names.ts';
 import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
@@ -55,7 +61,7 @@ interface Options {
  * The age of a joined object counts from when it was joined, which is an hour or more after its segments. It expires earlier
  * if a later object does, so that the change log never gets a hole.
  */
-function expiryPredicate(
+function createExpiryPredicate(
   { now, keepMs, oldest, taken }: RecoveryWindow,
   listed: readonly ListedSegment[],
 ): (object: ListedSegment) => boolean {
@@ -68,8 +74,8 @@ function expiryPredicate(
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
   const expiredUntil = listed
     .filter(isExpired)
-    .reduce((latest, { id, modified }) => Math.max(latest, Math.min(+timeOfId(id), +modified)), 0);
-  return (object) => isExpired(object) || +timeOfId(object.id) < expiredUntil;
+    .reduce((latest, { id, modified }) => Math.max(latest, Math.min(+parseIdTime(id), +modified)), 0);
+  return (object) => isExpired(object) || +parseIdTime(object.id) < expiredUntil;
 }
 
 /**
@@ -85,38 +91,38 @@ export async function pruneChangeLog(
   removals: ObjectDeleter,
   { dryRun, signal, warn }: Options,
 ): Promise<number> {
-  const all = await listAllChangeLogObjects(cluster, signal);
-  const listed = sortBySegmentId(all.filter(({ id }) => !isIndexId(id)));
-  const isExpired = expiryPredicate(window, listed);
-  let removed = 0;
-  await removeAll(cluster, listed.filter(isExpired), removals, ({ size }) => {
+  const allObjects = await listAllChangeLogObjects(cluster, signal);
+  const listedObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
+  const isExpired = createExpiryPredicate(window, listedObjects);
+  let removedCount = 0;
+  await removeAll(cluster, listedObjects.filter(isExpired), removals, ({ size }) => {
     removals.countFreed(size);
-    removed++;
+    removedCount++;
   });
-  if (dryRun) return removed;
-  const left = listed.filter((each) => !isExpired(each));
-  const indexes = all.filter(({ id }) => isIndexId(id));
-  await removeAll(cluster, findObsoleteIndexes(indexes, left, window.now), removals);
+  if (dryRun) return removedCount;
+  const remainingObjects = listedObjects.filter((each) => !isExpired(each));
+  const indexes = allObjects.filter(({ id }) => isIndexId(id));
+  await removeAll(cluster, findObsoleteIndexes(indexes, remainingObjects, window.now), removals);
   try {
-    const recent = left.filter(({ id }) => isRecentId(id));
-    const ordinaryObjects = left.filter(({ id }) => !isRecentId(id));
-    const remove = (segments: readonly ListedSegment[]) => removeAll(cluster, segments, removals);
+    const recentSegments = remainingObjects.filter(({ id }) => isRecentId(id));
+    const ordinaryObjects = remainingObjects.filter(({ id }) => !isRecentId(id));
+    const removeSegments = (segments: readonly ListedSegment[]) => removeAll(cluster, segments, removals);
     const { uncovered, refusedFromMs } = await deleteRolledUpSegments(
       cluster,
-      { recent, ordinary: ordinaryObjects },
+      { recent: recentSegments, ordinary: ordinaryObjects },
       window.now,
-      remove,
+      removeSegments,
       signal,
     );
-    const covered = await joinOldSegments(
+    const coveredObjects = await joinOldSegments(
       cluster,
       sortBySegmentId([...ordinaryObjects, ...uncovered]),
       window.now,
       signal,
     );
-    for (const { by, segments } of covered) {
+    for (const { by, segments } of coveredObjects) {
       // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
-      if (+timeOfId(by.id) >= refusedFromMs) continue;
+      if (+parseIdTime(by.id) >= refusedFromMs) continue;
       if (!(await isJoinedObjectIntact(cluster, by, signal))) continue;
       if (!(await removeAll(cluster, segments, removals))) break;
     }
@@ -126,7 +132,7 @@ export async function pruneChangeLog(
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     warn(`the change-log segments could not be merged: ${error.message}`);
   }
-  return removed;
+  return removedCount;
 }
 
 /** An index is obsolete if its period has no segments, or if an index that is an hour old has superseded it. */
@@ -135,11 +141,13 @@ function findObsoleteIndexes(
   segments: readonly ListedSegment[],
   now: Date,
 ): ListedSegment[] {
-  const settled = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
-  const current = new Set(selectCurrentIndexes(settled));
-  const oldestMs = segments[0] === undefined ? Infinity : +timeOfId(segments[0].id);
-  const superseded = new Set(settled.filter((each) => !current.has(each)));
-  return indexes.filter((each) => superseded.has(each) || periodOfIndex(each.id).untilMs <= oldestMs);
+  const settledIndexes = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
+  const currentIndexes = new Set(selectCurrentIndexes(settledIndexes));
+  const oldestMs = segments[0] === undefined ? Infinity : +parseIdTime(segments[0].id);
+  const supersededIndexes = new Set(settledIndexes.filter((each) => !currentIndexes.has(each)));
+  return indexes.filter(
+    (each) => supersededIndexes.has(each) || parseIndexPeriod(each.id).untilMs <= oldestMs,
+  );
 }
 
 /** A file system keeps the folder of a series whose segments are deleted, and every reader would list it. */
@@ -151,7 +159,7 @@ async function removeEmptySeries(
   const { storage } = cluster.store;
   if (storage.removeEmptyFolder === undefined) return;
   for (const series of await listSeries(cluster, signal))
-    if (+now - +timeOfId(series) >= SERIES_MS)
+    if (+now - +parseIdTime(series) >= SERIES_MS)
       await storage.removeEmptyFolder(changeLogObjectName(cluster.id, seriesPrefix(series)), { signal });
 }
 
@@ -165,10 +173,10 @@ async function removeAll(
   removals: ObjectDeleter,
   onRemoved: (object: ListedSegment) => void = () => undefined,
 ): Promise<boolean> {
-  for (let at = 0; at < objects.length; at += DELETE_CONCURRENCY) {
+  for (let offset = 0; offset < objects.length; offset += DELETE_CONCURRENCY) {
     let deletedCount = 0;
     await forEachConcurrently(
-      objects.slice(at, at + DELETE_CONCURRENCY),
+      objects.slice(offset, offset + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
         if (!(await removals.delete(changeLogObjectName(cluster.id, object.id), object))) return;
@@ -178,7 +186,7 @@ async function removeAll(
     );
     if (deletedCount > 0) continue;
     if (removals.waiting.some(({ why }) => why === 'locked'))
-      removals.recordPostponed('locked', objects.slice(at + DELETE_CONCURRENCY), undefined);
+      removals.recordPostponed('locked', objects.slice(offset + DELETE_CONCURRENCY), undefined);
     return false;
   }
   return true;
@@ -199,8 +207,8 @@ export async function extendWindowForMassDeletions(
 ): Promise<RecoveryWindow> {
   const { now, keepMs } = window;
   if (policy === undefined || keepMs === 0 || policy.hold <= keepMs) return window;
-  const [oldest] = await readMassDeletions(cluster, policy, new Date(+now - policy.hold), signal);
-  return oldest === undefined
+  const [oldestDeletion] = await readMassDeletions(cluster, policy, new Date(+now - policy.hold), signal);
+  return oldestDeletion === undefined
     ? window
-    : { ...window, keepMs: Math.max(keepMs, +now - +oldest.since + MASS_DELETION_LOOKBACK_MS) };
+    : { ...window, keepMs: Math.max(keepMs, +now - +oldestDeletion.since + MASS_DELETION_LOOKBACK_MS) };
 }

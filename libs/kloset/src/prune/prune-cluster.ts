@@ -7,7 +7,7 @@ import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/snapshot-history.ts';
-import { deletionTimings } from '../store/store.ts';
+import { getDeletionTimings } from '../store/store.ts';
 import { KEEP_CHANGE_LOG_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { notDeletedError, retiredKeyError, unknownNamesError } from './prune-errors.ts';
@@ -63,19 +63,19 @@ export async function pruneCluster(cluster: Cluster, options: PruneClusterOption
 async function runPruneSteps(run: PruneRun): Promise<void> {
   const { signal } = run.options;
   // If the host was suspended, this estimate is too early. That is safe, because less is then deleted.
-  const began = await run.cluster.store.storage.now();
+  const startedAt = await run.cluster.store.storage.now();
   const folder = await listForPrune(run.cluster, signal);
   if (folder.unknown.length > 0) throw unknownNamesError(folder.unknown);
   const history = await readRecords(run, folder);
-  await run.lists.refresh(modificationTimes(folder.deletionLists));
+  await run.lists.refresh(getModificationTimes(folder.deletionLists));
   await deleteForgottenRecords(run, folder, history);
   if (run.options.hasChangeLog)
-    await run.tryWriting(() => deleteExpiredSegments(run, folder, history, began));
+    await run.tryWriting(() => deleteExpiredSegments(run, folder, history, startedAt));
   await requireNothingMissing(run, folder, history);
-  if (!run.isStoreFull) await run.tryWriting(() => deleteAndScheduleObjects(run, folder, began));
-  if (run.isStoreFull || (await needsSpaceEarly(run, folder, began)))
-    await pruneObjectsOfFullStore(run, folder, began);
-  await run.tryWriting(() => deleteObsoleteMetadata(run, folder, began));
+  if (!run.isStoreFull) await run.tryWriting(() => deleteAndScheduleObjects(run, folder, startedAt));
+  if (run.isStoreFull || (await needsSpaceEarly(run, folder, startedAt)))
+    await pruneObjectsOfFullStore(run, folder, startedAt);
+  await run.tryWriting(() => deleteObsoleteMetadata(run, folder, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
 }
@@ -94,15 +94,19 @@ async function needsSpaceEarly(run: PruneRun, folder: PruneListing, now: Date): 
 
 async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
   run.removals.clearPostponed('grace', 'minimum-storage');
-  const remaining = await freeSpace(run, folder, now);
+  const remainingListing = await freeSpace(run, folder, now);
   const continueNormally = async (): Promise<void> => {
     await writeMissingIdleFlags(run.cluster, await listDeletionLists(run.cluster), run.options.signal);
-    await deleteAndScheduleObjects(run, remaining, now);
+    await deleteAndScheduleObjects(run, remainingListing, now);
   };
   if (await run.tryWriting(continueNormally)) return;
   run.removals.clearPostponed('grace', 'minimum-storage');
-  const { backupMs } = deletionTimings(run.cluster.store);
-  run.removals.recordPostponed('grace', listUnneededObjects(run, remaining), new Date(+now + backupMs));
+  const { backupMs } = getDeletionTimings(run.cluster.store);
+  run.removals.recordPostponed(
+    'grace',
+    listUnneededObjects(run, remainingListing),
+    new Date(+now + backupMs),
+  );
   run.warnings.add('the store still rejects writes. A server may need a few minutes to notice freed space');
 }
 
@@ -116,9 +120,9 @@ async function findDamagedBases(
   const toSizes = (objects: PruneListing['chunk']): Map<string, number> =>
     new Map(Array.from(objects, ([digest, { size }]) => [digest, size]));
   const listing = { markers, chunks: toSizes(chunk), tables: toSizes(table) };
-  const corrupt = await readDamagedDigests(cluster, notes, () => undefined);
+  const corruptDigests = await readDamagedDigests(cluster, notes, () => undefined);
   for (let index = oldestFirst.length - 1; index >= 0; index--)
-    if (!(await isSnapshotDamaged(cluster, listing, corrupt, oldestFirst[index]!.id)))
+    if (!(await isSnapshotDamaged(cluster, listing, corruptDigests, oldestFirst[index]!.id)))
       return oldestFirst.slice(index + 1);
   return [];
 }
@@ -136,12 +140,15 @@ async function deleteExpiredSegments(
   try {
     const warn = (sentence: string): void => void run.warnings.add(sentence);
     const options = { dryRun, signal, warn };
-    const extended = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
-    const beforeWindow = bases.filter(({ time }) => +time <= +now - extended.keepMs);
-    const damaged = await findDamagedBases(run.cluster, folder, beforeWindow);
+    const extendedWindow = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
+    const beforeWindow = bases.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
+    const damagedBases = await findDamagedBases(run.cluster, folder, beforeWindow);
     run.deletedChangeLogObjects = await pruneChangeLog(
       run.cluster,
-      { ...extended, taken: bases.filter((each) => !damaged.includes(each)).map(({ time }) => time) },
+      {
+        ...extendedWindow,
+        taken: bases.filter((each) => !damagedBases.includes(each)).map(({ time }) => time),
+      },
       run.removals,
       options,
     );
@@ -164,13 +171,15 @@ function findOldestSnapshotTime(
   const times = new Map(
     [...present, ...forgotten, ...late].map(({ id, time, arrived }) => [id, Math.min(+time, +arrived)]),
   );
-  const removed = new Set(run.removed);
+  const removedIds = new Set(run.removed);
   // `run.records` includes records that were deleted outside of prune and may be undeleted.
-  const left = [...new Set([...folder.snapshots, ...run.records])].filter((id) => !removed.has(id));
-  const oldest = left.reduce((first, id) => Math.min(first, times.get(id) ?? -Infinity), Infinity);
-  return Number.isFinite(oldest) ? new Date(oldest) : undefined;
+  const remainingIds = [...new Set([...folder.snapshots, ...run.records])].filter(
+    (id) => !removedIds.has(id),
+  );
+  const oldestMs = remainingIds.reduce((first, id) => Math.min(first, times.get(id) ?? -Infinity), Infinity);
+  return Number.isFinite(oldestMs) ? new Date(oldestMs) : undefined;
 }
 
-function modificationTimes(lists: PruneListing['deletionLists']): ReadonlyMap<string, Date> {
+function getModificationTimes(lists: PruneListing['deletionLists']): ReadonlyMap<string, Date> {
   return new Map([...lists].map(([id, { modified }]) => [id, modified]));
 }

@@ -3,10 +3,10 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 
 export function unknownNamesError(names: readonly string[]): KlosetStoreError {
-  const more = names.length > 1 ? ` and ${names.length - 1} more` : '';
+  const moreSuffix = names.length > 1 ? ` and ${names.length - 1} more` : '';
   return new KlosetStoreError(
     'prune.unknown-names',
-    `the store contains objects that this version does not recognize (${names[0]!}${more}); a newer version may need the data that this prune would delete`,
+    `the store contains objects that this version does not recognize (${names[0]!}${moreSuffix}); a newer version may need the data that this prune would delete`,
     { advice: 'Prune with the newest etcd-kloset that writes to this store.' },
   );
 }
@@ -24,10 +24,10 @@ export function tooSlowError({ store, id }: Cluster): KlosetStoreError {
 }
 
 export function retiredKeyError(ids: readonly string[]): KlosetStoreError {
-  const more = ids.length > 1 ? ` and ${ids.length - 1} more` : '';
+  const moreSuffix = ids.length > 1 ? ` and ${ids.length - 1} more` : '';
   return new KlosetStoreError(
     'key.ended',
-    `snapshot ${ids[0]!}${more} was forgotten with a retired maintenance key and is therefore kept`,
+    `snapshot ${ids[0]!}${moreSuffix} was forgotten with a retired maintenance key and is therefore kept`,
     {
       advice:
         'Create a new maintenance key with `etcd-kloset keys maintenance` and run `etcd-kloset forget` with it, or cancel with `forget --undo`. If all maintenance jobs already use a new key, the old one was stolen.',
@@ -37,10 +37,10 @@ export function retiredKeyError(ids: readonly string[]): KlosetStoreError {
 }
 
 export function unreadableRecordError(ids: readonly string[]): KlosetStoreError {
-  const more = ids.length > 1 ? ` and ${ids.length - 1} more` : '';
+  const moreSuffix = ids.length > 1 ? ` and ${ids.length - 1} more` : '';
   return new KlosetStoreError(
     'prune.unreadable',
-    `the record of snapshot ${ids[0]!}${more} cannot be read, so prune cannot tell which objects it needs`,
+    `the record of snapshot ${ids[0]!}${moreSuffix} cannot be read, so prune cannot tell which objects it needs`,
     { advice: 'Run `etcd-kloset check`, then `etcd-kloset repair`; or forget that snapshot.' },
   );
 }

@@ -2,7 +2,7 @@ import { createNeededObjectIndex, type NeededObjectIndex } from '../check/needed
 import { type KlosetStoreError } from '../errors.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { deletionTimings, readStoreClock } from '../store/store.ts';
+import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import { applyReplacementsToNeeds, type Replacements } from '../damage/replaced-object-markers.ts';
 import { isStoreFull } from '../markers/deferred-markers.ts';
 import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
@@ -98,8 +98,11 @@ export class PruneRun {
     this.records.add(snapshot);
     // Keep a damaged original as long as its replacement, because older versions do not know about
     // replacements.
-    const { needs: existing, replaced } = applyReplacementsToNeeds(needs, this.replacements);
-    this.needs.add(snapshot, [...existing, ...replaced]);
+    const { needs: effectiveNeeds, replaced: replacedDigests } = applyReplacementsToNeeds(
+      needs,
+      this.replacements,
+    );
+    this.needs.add(snapshot, [...effectiveNeeds, ...replacedDigests]);
   }
 
   /**
@@ -127,7 +130,7 @@ export class PruneRun {
 
   /** @param announcedAt Default: when this run last wrote an announcement */
   async isAnnouncementFresh(announcedAt = this.#announcedAt): Promise<boolean> {
-    const { settledMs, freshMs } = deletionTimings(this.cluster.store);
+    const { settledMs, freshMs } = getDeletionTimings(this.cluster.store);
     return this.isYoungerThan(announcedAt, settledMs - 2 * freshMs);
   }
 

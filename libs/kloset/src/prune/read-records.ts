@@ -25,7 +25,7 @@ export async function readRecords(run: PruneRun, folder: PruneListing): Promise<
     }
     run.warnings.add(`${name} is ignored: ${error.message}`);
   };
-  const read: ReadSummary = async (id) => {
+  const readRecordSummary: ReadSummary = async (id) => {
     signal?.throwIfAborted();
     const name = snapshotName(cluster, id);
     return readObject(store, name, RECORD_BYTES, (bytes) => {
@@ -34,16 +34,16 @@ export async function readRecords(run: PruneRun, folder: PruneListing): Promise<
       return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
     });
   };
-  const history = await readSnapshotHistory(run.cluster, folder, read, recordUnreadable);
+  const history = await readSnapshotHistory(run.cluster, folder, readRecordSummary, recordUnreadable);
   // In a versioned bucket, a record that something else deleted can be undeleted, so its objects must be
   // kept.
-  const removed = (await store.storage.versions?.removed?.(clusterPrefix(cluster), { signal })) ?? [];
-  for (const { name } of removed) {
+  const deletedObjects = (await store.storage.versions?.removed?.(clusterPrefix(cluster), { signal })) ?? [];
+  for (const { name } of deletedObjects) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot') continue;
-    const needs = await readObjectsNeededByAnyVersion(store.storage, name, signal);
-    if (needs === undefined) throw unreadableRecordError([id]);
-    run.addRecordNeeds(id, needs);
+    const neededObjects = await readObjectsNeededByAnyVersion(store.storage, name, signal);
+    if (neededObjects === undefined) throw unreadableRecordError([id]);
+    run.addRecordNeeds(id, neededObjects);
     run.warnings.add(
       `${name} was deleted outside of prune. Its objects are kept, and \`check --undelete\` restores it`,
     );
@@ -60,8 +60,8 @@ export async function requireNothingMissing(
   folder: PruneListing,
   { incomplete }: History,
 ): Promise<void> {
-  const unknown = folder.snapshots.filter((id) => !run.records.has(id) && !run.removed.includes(id));
-  await requireRecordsGone(run, unknown);
+  const unknownIds = folder.snapshots.filter((id) => !run.records.has(id) && !run.removed.includes(id));
+  await requireRecordsGone(run, unknownIds);
   run.isNeeded = run.needs.usedBy(run.records);
   const isWanted = run.needs.usedBy(
     [...run.records].filter((id) => !incomplete.has(id) && folder.record.has(id)),
@@ -85,11 +85,12 @@ export async function requireNothingMissing(
 async function requireRecordsGone(run: PruneRun, snapshots: readonly string[]): Promise<void> {
   if (snapshots.length === 0) return;
   const { store, id } = run.cluster;
-  const existing = new Set<string>();
+  const existingNames = new Set<string>();
   const prefix = `${clusterPrefix(id)}snapshots/`;
-  for await (const { name } of store.storage.list(prefix, { signal: run.options.signal })) existing.add(name);
-  const left = snapshots.filter((each) => existing.has(snapshotName(id, each)));
-  if (left.length > 0) throw unreadableRecordError(left);
+  for await (const { name } of store.storage.list(prefix, { signal: run.options.signal }))
+    existingNames.add(name);
+  const remainingIds = snapshots.filter((each) => existingNames.has(snapshotName(id, each)));
+  if (remainingIds.length > 0) throw unreadableRecordError(remainingIds);
 }
 
 /**
@@ -105,10 +106,10 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<void> {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot' || run.records.has(id)) continue;
     try {
-      const { needs } = await readObject(store, name, RECORD_BYTES, (bytes) =>
+      const { needs: neededObjects } = await readObject(store, name, RECORD_BYTES, (bytes) =>
         parseSnapshotRecord(bytes, name),
       );
-      run.addRecordNeeds(id, needs);
+      run.addRecordNeeds(id, neededObjects);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       await requireRecordsGone(run, [id]);

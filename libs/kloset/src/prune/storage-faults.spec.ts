@@ -7,7 +7,7 @@ import { type Cluster, clusterByName, listClusterObjects } from '../cluster/clus
 import { chunkName, newTimestampedId, snapshotName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { putMarker } from '../markers/markers.ts';
-import { deletionTimings, type Store } from '../store/store.ts';
+import { getDeletionTimings, type Store } from '../store/store.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
@@ -122,7 +122,7 @@ describe('prune on a faulty storage', () => {
       },
     };
     await forgetOld();
-    expect(await runPrune(hanging, { ...deletionTimings({}), freshMs: 20 })).toMatchObject({
+    expect(await runPrune(hanging, { ...getDeletionTimings({}), freshMs: 20 })).toMatchObject({
       removed: [],
       warnings: [expect.stringContaining(`${oldRecord} could not be removed in time`)],
     });

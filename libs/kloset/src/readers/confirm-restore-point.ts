@@ -8,7 +8,7 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { isJoinedId, timeOfId } from '../format/object-names.ts';
+import { isJoinedId, parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { MAX_HELD_OBJECT_BYTES, type ReadMemo } from '../store/read-memo.ts';
 import { type Store } from '../store/store.ts';
@@ -69,12 +69,12 @@ async function confirmPoint(
 ): Promise<boolean> {
   const base = await ignoreObjectError(readSummary(cluster, snapshot), signal);
   if (base === undefined) return memo.claims.size === 0;
-  const timesMs = [Date.parse(base.time), +timeOfId(snapshot)];
+  const timesMs = [Date.parse(base.time), +parseIdTime(snapshot)];
   if (time !== undefined) timesMs.push(time === 'now' ? Infinity : +time);
   if (revision !== undefined && revision < base.revision) {
-    const since = new Date(Math.max(1, Date.parse(base.time) - LEASE_LOOKBACK_MS));
-    await readSegmentOutlines(cluster, since, signal);
-    timesMs.push(+since);
+    const startTime = new Date(Math.max(1, Date.parse(base.time) - LEASE_LOOKBACK_MS));
+    await readSegmentOutlines(cluster, startTime, signal);
+    timesMs.push(+startTime);
   }
   if (revision !== undefined && revision > base.revision) {
     const { replayed, withHashes } = findNeededSegments(
@@ -84,7 +84,7 @@ async function confirmPoint(
     );
     // The replay needs these objects anyway, so one request serves both purposes.
     if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await holdSegments(cluster, replayed, signal);
-    for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+timeOfId(rows.object));
+    for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+parseIdTime(rows.object));
   }
   const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
   const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
@@ -101,10 +101,11 @@ function findNeededSegments(
   revision: number,
   segments: readonly SegmentOutline[],
 ): { readonly replayed: readonly SegmentOutline[]; readonly withHashes: readonly SegmentOutline[] } {
-  const later = segments
+  const laterHashRevisions = segments
     .flatMap(({ hashes = [] }) => hashes.map((hash) => hash.revision))
     .filter((each) => each > revision);
-  const end = later.length === 0 ? revision : later.reduce((a, b) => Math.min(a, b));
+  const end =
+    laterHashRevisions.length === 0 ? revision : laterHashRevisions.reduce((a, b) => Math.min(a, b));
   return {
     replayed: planReplay(base, end, segments).segments,
     withHashes: segments.filter(({ hashes }) =>
@@ -131,8 +132,8 @@ async function confirmClaims(
   { claims }: ReadMemo,
   isNeeded: (name: string, timeMs: number) => boolean,
 ): Promise<boolean> {
-  const needed = [...claims].filter(([name, { timeMs }]) => isNeeded(name, timeMs));
-  const verdicts = await mapConcurrently(needed, READS_AT_ONCE, ([, claim]) => claim.isTrue());
-  for (const [name] of needed) claims.delete(name);
+  const neededClaims = [...claims].filter(([name, { timeMs }]) => isNeeded(name, timeMs));
+  const verdicts = await mapConcurrently(neededClaims, READS_AT_ONCE, ([, claim]) => claim.isTrue());
+  for (const [name] of neededClaims) claims.delete(name);
   return verdicts.every(Boolean);
 }

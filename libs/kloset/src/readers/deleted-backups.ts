@@ -7,7 +7,7 @@ import {
   newTimestampedId,
   parseObjectName,
   snapshotName,
-  timeOfId,
+  parseIdTime,
   timestampPrefix,
 } from '../format/object-names.ts';
 
@@ -30,13 +30,14 @@ export async function countDeletedNewerBackups(
   const countAfter = async (toName: (cluster: string, id: string) => string): Promise<number> =>
     (await listDeleted(toName(cluster.id, ''), toName(cluster.id, snapshot))).length;
   const countRecent = async (): Promise<number> => {
-    const listed = await listSegmentObjects(cluster, { sinceMs: +timeOfId(snapshot), signal });
-    const endMs = +timeOfId(listed.findLast(({ id }) => !isRecentId(id))?.id ?? snapshot);
+    const listedObjects = await listSegmentObjects(cluster, { sinceMs: +parseIdTime(snapshot), signal });
+    const endMs = +parseIdTime(listedObjects.findLast(({ id }) => !isRecentId(id))?.id ?? snapshot);
     const prefix = changeLogObjectName(cluster.id, RECENT_FOLDER);
     const firstSeries = timestampPrefix(newTimestampedId(new Date(endMs - SERIES_MS)));
-    const deleted = await listDeleted(prefix, prefix + firstSeries);
-    return deleted.map(parseObjectName).filter(({ kind, id }) => kind === 'followed' && +timeOfId(id) > endMs)
-      .length;
+    const deletedObjects = await listDeleted(prefix, prefix + firstSeries);
+    return deletedObjects
+      .map(parseObjectName)
+      .filter(({ kind, id }) => kind === 'followed' && +parseIdTime(id) > endMs).length;
   };
   try {
     const counts = await Promise.all([

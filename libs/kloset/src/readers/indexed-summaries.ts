@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { readIndexesSince } from '../change-log/header-index.ts';
 import { type Cluster, readSummaryAndEpoch } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
-import { snapshotName, timeOfId } from '../format/object-names.ts';
+import { snapshotName, parseIdTime } from '../format/object-names.ts';
 
 import { decryptSummary } from '../objects/snapshot-record.ts';
 import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
@@ -27,22 +27,24 @@ export async function readIndexedSummaries(
   if (memo?.usesIndexes !== true || ids.length <= MAX_RECORDS_READ) return new Map();
   return readOnce(cluster.store, `indexed summaries ${cluster.id}`, async () => {
     const olderIds = new Set(ids.slice(0, -NEWEST_RECORDS_READ));
-    const found = new Map<string, SummaryWithEpoch>();
-    const indexed = (await readIndexesSince(cluster, 0, undefined)).flatMap(({ snapshots }) => snapshots);
-    for (const { id, epoch, summary } of indexed.filter((each) => olderIds.has(each.id))) {
+    const summariesById = new Map<string, SummaryWithEpoch>();
+    const indexedSnapshots = (await readIndexesSince(cluster, 0, undefined)).flatMap(
+      ({ snapshots }) => snapshots,
+    );
+    for (const { id, epoch, summary } of indexedSnapshots.filter((each) => olderIds.has(each.id))) {
       const record = { epoch, encryptedSummary: Buffer.from(summary, 'base64') };
       try {
         const name = snapshotName(cluster.id, id);
-        const claimed = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
+        const claimedSummary = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
         const isTrue = async (): Promise<boolean> =>
-          isDeepStrictEqual(claimed, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
-        found.set(id, claimed);
-        memo.claims.set(name, { timeMs: +timeOfId(id), isTrue });
+          isDeepStrictEqual(claimedSummary, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
+        summariesById.set(id, claimedSummary);
+        memo.claims.set(name, { timeMs: +parseIdTime(id), isTrue });
       } catch (error) {
         // The caller then reads the record.
         if (!(error instanceof KlosetStoreError)) throw error;
       }
     }
-    return found;
+    return summariesById;
   });
 }

@@ -9,8 +9,8 @@ import {
   changeLogObjectName,
   isJoinedId,
   parseObjectName,
-  segmentIdOf,
-  timeOfId,
+  getSegmentId,
+  parseIdTime,
 } from '../format/object-names.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
@@ -18,9 +18,9 @@ import { listSnapshots } from '../snapshots/snapshots.ts';
 import { putObject } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
 import { findIntactCopy } from './intact-copy.ts';
-import { rejoinSegmentsOf } from './rejoin-segments.ts';
+import { rejoinObjectSegments } from './rejoin-segments.ts';
 import { type RepairOptions, type RepairStep } from './repair-types.ts';
-import { magicOfId } from '../change-log/segment-objects.ts';
+import { getObjectMagic } from '../change-log/segment-objects.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
 /**
@@ -54,7 +54,7 @@ export async function planHoleRepairs(
         each.after < to &&
         each.to > Math.max(after, each.after),
     );
-    const before = steps.size;
+    const previousCount = steps.size;
     for (const id of new Set(segmentsInGap.map(({ rows }) => rows.object))) {
       const object = changeLogObjectName(cluster.id, id);
       if ((await cluster.store.storage.stat(object, { signal })) !== undefined) continue;
@@ -63,7 +63,7 @@ export async function planHoleRepairs(
         steps.set(object, { cluster, object, do: 'put back', from: copy.place, size: SEGMENT_BYTES.most });
     }
     const object = changeLogObjectName(cluster.id, next.previous ?? next.id);
-    if (steps.size === before && !isAcknowledged)
+    if (steps.size === previousCount && !isAcknowledged)
       steps.set(object, { cluster, object, do: 'mark lost', revisions: { after, to }, next });
   }
   return [...steps.values()];
@@ -80,7 +80,7 @@ export async function putLossRecord(
     cluster,
     { etcdCluster, timeline, after: to, to, times: [], lost: [after, to] },
     NO_ROWS,
-    timeOfId(id),
+    parseIdTime(id),
   );
 }
 
@@ -95,17 +95,17 @@ export async function putChangeLogCopy(
   from: Store | undefined,
 ): Promise<void> {
   const { id } = parseObjectName(name);
-  const epoch = decodeHeader(magicOfId(id), bytes, name);
+  const epoch = decodeHeader(getObjectMagic(id), bytes, name);
   const arrivedAt = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
   if (arrivedAt === undefined || isIndexId(id)) {
     await putObject(cluster.store, name, bytes);
     return;
   }
-  if (isJoinedId(id)) return rejoinSegmentsOf(cluster, { id, modified: arrivedAt }, bytes, undefined);
+  if (isJoinedId(id)) return rejoinObjectSegments(cluster, { id, modified: arrivedAt }, bytes, undefined);
   if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return;
   const { head, chunkAt } = splitSegmentObject(bytes, name);
   const joinedSegments = joinSegments(cluster, [
-    { id: segmentIdOf(id), arrived: arrivedAt, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
+    { id: getSegmentId(id), arrived: arrivedAt, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
   ]);
   await putObject(cluster.store, changeLogObjectName(cluster.id, joinedSegments.id), joinedSegments.parts);
 }

@@ -29,22 +29,23 @@ export async function collectObjectUses(
   const neededDigests = new Set(objects);
   const sizes = new Map<string, number>();
   const claims = new Map<string, Map<number, Claim>>();
-  const opaque = new Set<string>();
-  const places = new Map<string, { table: string; section: number }>();
+  const opaqueSnapshots = new Set<string>();
+  const locationsByChunk = new Map<string, { table: string; section: number }>();
   for (const snapshot of snapshots) {
     const content = await readContent(snapshot);
     if (content === undefined) continue;
     for (const { digest, size } of content.record.needs)
       if (neededDigests.has(digest)) sizes.set(digest, size);
     for (const { table, live: _, ...claim } of content.map.rowChunks) {
-      if (neededDigests.has(claim.digest)) places.set(claim.digest, { table, section: claim.section });
+      if (neededDigests.has(claim.digest))
+        locationsByChunk.set(claim.digest, { table, section: claim.section });
       if (!neededDigests.has(table)) continue;
       const tableClaims = claims.get(table) ?? new Map<number, Claim>();
       claims.set(table, tableClaims.set(claim.section, claim));
-      if (content.summary.encoding === 'opaque') opaque.add(table);
+      if (content.summary.encoding === 'opaque') opaqueSnapshots.add(table);
     }
   }
-  return { sizes, claims, opaque, places };
+  return { sizes, claims, opaque: opaqueSnapshots, places: locationsByChunk };
 }
 
 /**
@@ -61,9 +62,12 @@ export async function readWithReplacements(
   const content = await ignoreObjectError(readSnapshot(cluster, snapshot));
   if (content === undefined) return undefined;
   const { record, summary, map } = content;
-  const { needs, replaced } = applyReplacementsToNeeds(record.needs, replacements);
+  const { needs: neededObjects, replaced: replacedDigests } = applyReplacementsToNeeds(
+    record.needs,
+    replacements,
+  );
   return {
-    record: { ...record, needs: [...needs, ...replaced] },
+    record: { ...record, needs: [...neededObjects, ...replacedDigests] },
     summary,
     map: applyReplacementsToMap(map, replacements),
   };

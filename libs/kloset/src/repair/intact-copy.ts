@@ -47,7 +47,7 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
 }
 
 /** Returns the size limit for an object whose size no record states. */
-export function maxObjectBytes(name: string): number {
+export function getMaxObjectBytes(name: string): number {
   const { kind } = parseObjectName(name);
   if (kind === 'followed') return SEGMENT_BYTES.most;
   return kind === 'snapshot' ? MAX_RECORD_BYTES : MAX_SMALL_BYTES;
@@ -70,7 +70,7 @@ export async function findIntactCopy(
   signal: AbortSignal | undefined,
 ): Promise<IntactCopy | 'frozen' | undefined> {
   const { store } = cluster;
-  const verify = (bytes: Buffer): Buffer => {
+  const verifyBytes = (bytes: Buffer): Buffer => {
     requireIntact(cluster, name, bytes);
     return bytes;
   };
@@ -78,16 +78,17 @@ export async function findIntactCopy(
   if (from !== undefined) {
     try {
       const source = { storage: from.storage, onRecovered: () => undefined };
-      return { bytes: await readObject(source, name, maxBytes, verify, signal), place: 'other store' };
+      return { bytes: await readObject(source, name, maxBytes, verifyBytes, signal), place: 'other store' };
     } catch (error) {
       if (!isObjectError(error)) throw error;
       isFrozen = isStorageError(error) && error.code === 'storage.frozen';
     }
   }
-  const cached = await store.cache?.get(name, maxBytes);
-  if (cached !== undefined && isIntact(cluster, name, cached)) return { bytes: cached, place: 'cache' };
+  const cachedBytes = await store.cache?.get(name, maxBytes);
+  if (cachedBytes !== undefined && isIntact(cluster, name, cachedBytes))
+    return { bytes: cachedBytes, place: 'cache' };
   if (isMissing) {
-    const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes, signal });
+    const intactVersion = await findIntactVersion(store.storage, name, verifyBytes, { maxBytes, signal });
     if (intactVersion !== undefined && 'result' in intactVersion)
       return { bytes: intactVersion.result, place: 'older version' };
     isFrozen ||= intactVersion !== undefined;

@@ -30,7 +30,7 @@ export function createRowFinder(lostSections: readonly TableSection[]): RowFinde
     { rebuild: ChunkRebuild & { rows: RowPlaces; found: number }; row: number }[]
   >();
   const rebuilds = new Map<string, ChunkRebuild>();
-  let [first, last] = [Infinity, 0];
+  let [firstRevision, lastRevision] = [Infinity, 0];
   for (const section of lostSections) {
     const columns = decodeColumns(section);
     const rebuild = {
@@ -40,22 +40,22 @@ export function createRowFinder(lostSections: readonly TableSection[]): RowFinde
     };
     rebuilds.set(section.digest, rebuild);
     for (let row = 0; row < columns.count; row++) {
-      const key = rowIdentity(columns, row);
+      const key = buildRowIdentity(columns, row);
       missingRows.set(key, [...(missingRows.get(key) ?? []), { rebuild, row }]);
-      first = Math.min(first, columns.main[row]!);
-      last = Math.max(last, columns.main[row]!);
+      firstRevision = Math.min(firstRevision, columns.main[row]!);
+      lastRevision = Math.max(lastRevision, columns.main[row]!);
     }
   }
   return {
     rebuilds,
     scan(section) {
-      if (section.firstMain > last || rebuilds.has(section.digest)) return;
+      if (section.firstMain > lastRevision || rebuilds.has(section.digest)) return;
       const columns = decodeColumns(section);
-      if (columns.count === 0 || columns.main[columns.count - 1]! < first) return;
-      for (let at = 0; at < columns.count; at++) {
-        for (const { rebuild, row } of missingRows.get(rowIdentity(columns, at)) ?? []) {
+      if (columns.count === 0 || columns.main[columns.count - 1]! < firstRevision) return;
+      for (let offset = 0; offset < columns.count; offset++) {
+        for (const { rebuild, row } of missingRows.get(buildRowIdentity(columns, offset)) ?? []) {
           if (rebuild.rows[row] !== undefined) continue;
-          rebuild.rows[row] = { chunk: section.digest, row: at };
+          rebuild.rows[row] = { chunk: section.digest, row: offset };
           rebuild.held[row >>> 3]! |= 1 << (row & 7);
           rebuild.found++;
         }
@@ -66,9 +66,9 @@ export function createRowFinder(lostSections: readonly TableSection[]): RowFinde
 
 type RowPlaces = ({ chunk: string; row: number } | undefined)[];
 
-function rowIdentity({ main, sub, hash }: RowColumns, row: number): string {
-  const from = row * ROW_HASH_BYTES;
-  return `${main[row]!}/${sub[row]!}/${Buffer.from(hash.buffer, hash.byteOffset + from, ROW_HASH_BYTES).toString('latin1')}`;
+function buildRowIdentity({ main, sub, hash }: RowColumns, row: number): string {
+  const startOffset = row * ROW_HASH_BYTES;
+  return `${main[row]!}/${sub[row]!}/${Buffer.from(hash.buffer, hash.byteOffset + startOffset, ROW_HASH_BYTES).toString('latin1')}`;
 }
 
 /** A cluster's lost chunks, and the rows that existing or planned replacements recover. */
@@ -79,7 +79,7 @@ export interface LostChunks {
 }
 
 /** Computes what a snapshot will still have lost after the repair, or undefined if it will be complete. */
-export function lossAfterRepair(
+export function computeLossAfterRepair(
   summary: SnapshotSummary,
   map: SnapshotMap,
   { lostChunks, rebuilds }: LostChunks,
@@ -99,14 +99,14 @@ export function lossAfterRepair(
  * Returns a function that lists the user keys of a snapshot's lost rows, as far as they are known. A chunk
  * with a damaged values section may still have a readable index. Each chunk is read once.
  */
-export function lostKeyReader(
+export function createLostKeyReader(
   cluster: Cluster,
   { lostChunks, rebuilds }: LostChunks,
 ): (map: SnapshotMap) => Promise<Uint8Array[]> {
   const keysByChunk = new Map<string, Promise<readonly (Uint8Array | undefined)[]>>();
   return async (map) => {
     const names = new Map<string, Uint8Array>();
-    for (const { digest, live } of map.rowChunks) {
+    for (const { digest, live: liveMap } of map.rowChunks) {
       if (!lostChunks.has(digest)) continue;
       const pendingRead = keysByChunk.get(digest) ?? tryReadUserKeys(cluster, digest);
       keysByChunk.set(digest, pendingRead);
@@ -115,7 +115,7 @@ export function lostKeyReader(
         const isBitSet = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
         if (
           key === undefined ||
-          (live !== undefined && !isBitSet(live)) ||
+          (liveMap !== undefined && !isBitSet(liveMap)) ||
           (recoveredRowMap !== undefined && isBitSet(recoveredRowMap))
         )
           continue;

@@ -19,12 +19,17 @@ import { listClusterIds } from '../cluster/cluster-config.ts';
 import { parseLoss } from '../damage/snapshot-losses.ts';
 import { type Marker, readMarkers } from '../markers/markers.ts';
 import {
-  replacementObjects,
+  listReplacementObjects,
   readReplacements,
   type Replacement,
   type Replacements,
 } from '../damage/replaced-object-markers.ts';
-import { lossAfterRepair, type LostChunks, lostKeyReader, createRowFinder } from './lost-rows.ts';
+import {
+  computeLossAfterRepair,
+  type LostChunks,
+  createLostKeyReader,
+  createRowFinder,
+} from './lost-rows.ts';
 import {
   collectObjectUses,
   type ReadContent,
@@ -38,7 +43,7 @@ import {
   type RepairPlan,
   type RepairStep,
 } from './repair-types.ts';
-import { maxObjectBytes, findIntactCopy } from './intact-copy.ts';
+import { getMaxObjectBytes, findIntactCopy } from './intact-copy.ts';
 import { type Store } from '../store/store.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
@@ -70,7 +75,11 @@ export async function planRepair(
       },
     );
   }
-  const { problems, known, frozen } = await checkStore(store, {
+  const {
+    problems,
+    known: knownDamage,
+    frozen,
+  } = await checkStore(store, {
     ring,
     readData: true,
     reads: options.readAll === true ? 'all' : 'noted',
@@ -80,7 +89,7 @@ export async function planRepair(
     signal,
     progress: options.progress,
   });
-  const allProblems = [...problems, ...known];
+  const allProblems = [...problems, ...knownDamage];
   const steps: RepairStep[] = [];
   const unrepairedDamage: UnrepairedDamage[] = allProblems
     .filter(({ cluster }) => cluster === undefined)
@@ -158,10 +167,10 @@ async function planClusterRepair(
   const replacements = await readReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals of complete
   // ones.
-  const partial = new Map(
+  const partialReplacements = new Map(
     [...replacements].filter(([, replacement]) => isPartialReplacementChunk(replacement)),
   );
-  const replaced = options.from === undefined ? partial : replacements;
+  const replacementsToRepair = options.from === undefined ? partialReplacements : replacements;
   const rebuiltTables = await readRebuiltTables(cluster, replacements);
   if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planner;
   const neededProblems: CheckProblem[] = [];
@@ -171,19 +180,21 @@ async function planClusterRepair(
     else await planStandaloneObjectRepair(planner, problem);
   }
   neededProblems.push(
-    ...[...replaced].map(([digest, { kind }]) => lostOriginalProblem(listing, cluster.id, kind, digest)),
+    ...[...replacementsToRepair].map(([digest, { kind }]) =>
+      buildLostOriginalProblem(listing, cluster.id, kind, digest),
+    ),
   );
   const incompleteMarkers = await readMarkers(cluster, 'incomplete', listing.markers.incomplete);
-  const affected =
+  const affectedSnapshots =
     replacements.size > 0
       ? listing.snapshots
       : [
           ...new Set([...neededProblems.flatMap(({ neededBy }) => neededBy), ...incompleteMarkers.keys()]),
         ].sort();
-  const fullReplacements = new Map([...replacements].filter(([digest]) => !partial.has(digest)));
+  const fullReplacements = new Map([...replacements].filter(([digest]) => !partialReplacements.has(digest)));
   const readContent = (snapshot: string): Promise<SnapshotContent | undefined> =>
     readWithReplacements(cluster, snapshot, fullReplacements);
-  const users = await collectObjectUses(readContent, affected, [
+  const users = await collectObjectUses(readContent, affectedSnapshots, [
     ...neededProblems.map(({ object }) => parseObjectName(object).id),
     ...[...rebuiltTables.values()].map(({ table }) => table),
   ]);
@@ -191,7 +202,7 @@ async function planClusterRepair(
   const lostChunks = new Set<string>();
   const lostTables = new Set<string>();
   const partialReplacementObjects = new Set(
-    [...partial.values()].flatMap(replacementObjects).map(({ digest }) => digest),
+    [...partialReplacements.values()].flatMap(listReplacementObjects).map(({ digest }) => digest),
   );
   for (const problem of neededProblems) {
     const { id: digest } = parseObjectName(problem.object);
@@ -201,7 +212,7 @@ async function planClusterRepair(
     // Skip it if it has a complete replacement, or is an unneeded part of a partial one.
     if (
       fullReplacements.has(digest) ||
-      (size === undefined && (partial.has(digest) || partialReplacementObjects.has(digest)))
+      (size === undefined && (partialReplacements.has(digest) || partialReplacementObjects.has(digest)))
     )
       continue;
     // Without a readable record, the expected content is unknown.
@@ -210,25 +221,31 @@ async function planClusterRepair(
       planner.undecided.add(digest);
     } else (problem.kind === 'chunk' ? lostChunks : lostTables).add(digest);
   }
-  const rebuilds = rowsAlreadyRecovered(planner, partial, lostChunks);
+  const rebuilds = findRowsAlreadyRecovered(planner, partialReplacements, lostChunks);
   for (const [digest, rebuild] of await searchForLostRows(planner, lostChunks, lostTables, users)) {
     if (rebuild.found <= (rebuilds.get(digest)?.found ?? 0)) continue;
     rebuilds.set(digest, rebuild);
     const object = neededProblems.find((problem) => parseObjectName(problem.object).id === digest)!.object;
     planner.steps.push({ cluster, object, do: 'make chunk', rebuild });
   }
-  await planIncompleteMarkers(planner, readContent, affected, { lostChunks, rebuilds }, incompleteMarkers);
-  const sectionsFor = (table: string): Claim[] =>
+  await planIncompleteMarkers(
+    planner,
+    readContent,
+    affectedSnapshots,
+    { lostChunks, rebuilds },
+    incompleteMarkers,
+  );
+  const listTableSections = (table: string): Claim[] =>
     [...(users.claims.get(table)?.values() ?? [])].filter((claim) => !lostChunks.has(claim.digest));
   for (const [lostDigest, { table, described }] of rebuiltTables) {
     const object = tableName(cluster.id, lostDigest);
-    const sections = sectionsFor(table);
+    const sections = listTableSections(table);
     const isBetter = sections.some(({ digest }) => !described.has(digest));
     if (!isBetter || lostTables.has(table) || planner.steps.some((step) => step.object === object)) continue;
     planner.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(table) });
   }
   for (const digest of lostTables) {
-    const sections = sectionsFor(digest);
+    const sections = listTableSections(digest);
     const object = neededProblems.find((problem) => parseObjectName(problem.object).id === digest)!.object;
     planner.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(digest) });
   }
@@ -260,7 +277,7 @@ async function readRebuiltTables(
 }
 
 /** Builds a problem for the lost original of a replacement, which a check does not report. */
-function lostOriginalProblem(
+function buildLostOriginalProblem(
   { chunks, tables }: ClusterListing,
   cluster: string,
   kind: Replacement['kind'],
@@ -272,7 +289,7 @@ function lostOriginalProblem(
 }
 
 /** Returns the rows of each lost chunk that its intact partial replacement already has. */
-function rowsAlreadyRecovered(
+function findRowsAlreadyRecovered(
   { listing, damaged }: RepairPlanner,
   partial: Replacements,
   lostChunks: ReadonlySet<string>,
@@ -283,7 +300,7 @@ function rowsAlreadyRecovered(
     [...partial].flatMap(([digest, replacement]) =>
       replacement.kind === 'chunk' &&
       lostChunks.has(digest) &&
-      replacementObjects(replacement).every(isIntact)
+      listReplacementObjects(replacement).every(isIntact)
         ? [[digest, { held: Buffer.from(replacement.held!, 'base64'), found: replacement.rows }]]
         : [],
     ),
@@ -295,7 +312,7 @@ function rowsAlreadyRecovered(
  * orphan.
  */
 async function planStandaloneObjectRepair(planner: RepairPlanner, problem: CheckProblem): Promise<void> {
-  const { cluster, steps, left, listing } = planner;
+  const { cluster, steps, left: remainingProblems, listing } = planner;
   const { object, kind, message } = problem;
   // The next prune writes a header index again.
   if (
@@ -304,13 +321,13 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
   )
     return void steps.push({ cluster, object, do: 'remove' });
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
-  if (isReplaceable && (await planRestoreFromCopy(planner, problem, maxObjectBytes(object)))) return;
+  if (isReplaceable && (await planRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
   const isOld = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // These can be deleted, because no snapshot needs them or a newer object supersedes them.
   const isDeletable = isOld || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
   if (isDeletable && (problem.problem === 'rotten' || problem.problem === 'malformed')) {
     steps.push({ cluster, object, do: 'remove' });
-  } else left.push({ object, why: explainUnrepaired(problem, message) });
+  } else remainingProblems.push({ object, why: explainUnrepaired(problem, message) });
 }
 
 function explainUnrepaired({ kind, problem }: CheckProblem, message: string): string {
@@ -333,7 +350,7 @@ async function planRestoreFromCopy(
   { object, problem }: CheckProblem,
   size: number,
 ): Promise<boolean> {
-  const { cluster, options, steps, left } = planner;
+  const { cluster, options, steps, left: remainingProblems } = planner;
   // An unreadable object may be intact, and a copy cannot improve an object whose digest is right.
   const isRestorable = [
     'missing',
@@ -348,7 +365,7 @@ async function planRestoreFromCopy(
   const copy = await findIntactCopy(cluster, object, size, isMissing, options.from, options.signal);
   if (copy === undefined) return false;
   if (copy === 'frozen') {
-    left.push({ object, why: 'A copy of it is in a cold storage class: thaw that copy first.' });
+    remainingProblems.push({ object, why: 'A copy of it is in a cold storage class: thaw that copy first.' });
     planner.damaged.add(parseObjectName(object).id);
     planner.undecided.add(parseObjectName(object).id);
   } else steps.push({ cluster, object, do: 'put back', from: copy.place, size });
@@ -372,9 +389,9 @@ async function searchForLostRows(
 ): Promise<Map<string, ChunkRebuild>> {
   const lostSections: TableSection[] = [];
   for (const digest of lostChunks) {
-    const place = places.get(digest);
-    if (place === undefined || lostTables.has(place.table)) continue;
-    const section = (await tryReadSections(cluster, place.table))[place.section];
+    const location = places.get(digest);
+    if (location === undefined || lostTables.has(location.table)) continue;
+    const section = (await tryReadSections(cluster, location.table))[location.section];
     if (section?.digest === digest) lostSections.push(section);
   }
   if (lostSections.length === 0) return new Map();
@@ -405,20 +422,20 @@ async function planIncompleteMarkers(
   lostChunks: LostChunks,
   incompleteMarkers: ReadonlyMap<string, Marker>,
 ): Promise<void> {
-  const readLostKeys = lostKeyReader(cluster, lostChunks);
+  const readLostKeys = createLostKeyReader(cluster, lostChunks);
   for (const snapshot of affected) {
     options.signal?.throwIfAborted();
     const content = await readContent(snapshot);
     if (content === undefined || content.record.needs.some(({ digest }) => undecided.has(digest))) continue;
     const object = snapshotName(cluster.id, snapshot);
     const marker = incompleteMarkers.get(snapshot);
-    const before = marker && parseLoss(marker);
-    const loss = lossAfterRepair(content.summary, content.map, lostChunks);
+    const previousLoss = marker && parseLoss(marker);
+    const loss = computeLossAfterRepair(content.summary, content.map, lostChunks);
     if (loss === undefined) {
       if (marker !== undefined) steps.push({ cluster, object, do: 'mark whole', snapshot });
     } else if (
-      before === undefined ||
-      JSON.stringify(comparableLoss(before)) !== JSON.stringify(comparableLoss(loss))
+      previousLoss === undefined ||
+      JSON.stringify(toComparableLoss(previousLoss)) !== JSON.stringify(toComparableLoss(loss))
     ) {
       const keys = await readLostKeys(content.map);
       steps.push({ cluster, object, do: 'mark incomplete', snapshot, loss, keys });
@@ -426,12 +443,12 @@ async function planIncompleteMarkers(
   }
 }
 
-function comparableLoss({
+function toComparableLoss({
   objects,
   rows,
   ofRows,
   buckets,
   files,
-}: NonNullable<ReturnType<typeof lossAfterRepair>>) {
+}: NonNullable<ReturnType<typeof computeLossAfterRepair>>) {
   return { objects, rows, ofRows, buckets, files };
 }

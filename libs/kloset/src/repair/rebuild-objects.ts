@@ -23,9 +23,10 @@ export async function rebuildTable(
 ): Promise<void> {
   const count = Math.max(0, ...sections.map(({ section }) => section + 1));
   // Records refer to sections by index, so an unneeded section is left as an empty placeholder.
-  const rebuilt = Array.from({ length: count }, (): TableSection => NO_SECTION);
-  for (const claim of sections) rebuilt[claim.section] = await rebuildSection(cluster, claim, isOpaque);
-  const table = await putTable(cluster, rebuilt);
+  const rebuiltSections = Array.from({ length: count }, (): TableSection => NO_SECTION);
+  for (const claim of sections)
+    rebuiltSections[claim.section] = await rebuildSection(cluster, claim, isOpaque);
+  const table = await putTable(cluster, rebuiltSections);
   await putReplacement(cluster, lostDigest, { kind: 'table', table }, now);
 }
 
@@ -40,35 +41,35 @@ export async function rebuildChunk(
   now: Date,
 ): Promise<void> {
   const { ring, id } = cluster;
-  const encoded = new Map<number, Buffer>();
+  const encodedRows = new Map<number, Buffer>();
   const tombstones = new Map<number, boolean>();
   const locatedRows = rows.flatMap((place, row) => (place === undefined ? [] : [{ place, row }]));
-  for (const [digest, ofChunk] of Map.groupBy(locatedRows, ({ place }) => place.chunk)) {
+  for (const [digest, chunkRows] of Map.groupBy(locatedRows, ({ place }) => place.chunk)) {
     const { chunk } = await readAndOpenChunk(cluster, digest);
-    const decoded = decodeRowsPayload(chunk.index(), chunk.values());
-    for (const { place, row } of ofChunk) {
-      const bytes = Buffer.alloc(decoded.size(place.row));
-      decoded.write(place.row, bytes, 0);
-      encoded.set(row, bytes);
-      tombstones.set(row, decoded.isTombstone(place.row));
+    const decodedRows = decodeRowsPayload(chunk.index(), chunk.values());
+    for (const { place: location, row } of chunkRows) {
+      const bytes = Buffer.alloc(decodedRows.size(location.row));
+      decodedRows.write(location.row, bytes, 0);
+      encodedRows.set(row, bytes);
+      tombstones.set(row, decodedRows.isTombstone(location.row));
     }
   }
   const order = locatedRows.map(({ row }) => row);
-  const parts = order.map((row) => encoded.get(row)!);
+  const parts = order.map((row) => encodedRows.get(row)!);
   const payload = encodeRowsPayload({
     bytes: Buffer.concat(parts),
     lengths: Uint32Array.from(parts, ({ length }) => length),
     tombstones: Uint8Array.from(order, (row) => (tombstones.get(row)! ? 1 : 0)),
   });
   const key = { store: ring.store, cluster: id, epoch: ring.epoch };
-  const encrypted = withDigest(encryptChunk(ring.dataPublicKey(ring.epoch), key, 'rows', payload));
-  await putObject(cluster.store, chunkName(id, encrypted.digest), encrypted.parts);
+  const encryptedChunk = withDigest(encryptChunk(ring.dataPublicKey(ring.epoch), key, 'rows', payload));
+  await putObject(cluster.store, chunkName(id, encryptedChunk.digest), encryptedChunk.parts);
 
   const columns = computeRowColumns(
     decodeRowsPayload(payload.index, payload.values),
     createRowHasher(ring.idKey(id, ring.epoch)),
   );
-  const section = buildTableSection(encrypted, columns);
+  const section = buildTableSection(encryptedChunk, columns);
   const table = await putTable(cluster, [section]);
   const { rows: count, plainBytes, firstMain, firstSub } = section;
   await putReplacement(
@@ -76,7 +77,7 @@ export async function rebuildChunk(
     lostDigest,
     {
       kind: 'chunk',
-      chunk: { digest: encrypted.digest, size: encrypted.size },
+      chunk: { digest: encryptedChunk.digest, size: encryptedChunk.size },
       table,
       rows: count,
       plainBytes,
@@ -112,13 +113,13 @@ async function rebuildSection(cluster: Cluster, claim: Claim, isOpaque: boolean)
   const columns = isOpaque
     ? computeBlockColumns(decodeBlocksPayload(chunk.index(), chunk.values()), hashRow)
     : computeRowColumns(decodeRowsPayload(chunk.index(), chunk.values()), hashRow);
-  const rebuilt = buildTableSection({ digest: claim.digest, size: claim.objectSize }, columns);
+  const rebuiltSection = buildTableSection({ digest: claim.digest, size: claim.objectSize }, columns);
   const isAsClaimed =
-    rebuilt.rows === claim.rows &&
-    rebuilt.plainBytes === claim.plainBytes &&
-    rebuilt.firstMain === claim.firstMain &&
-    rebuilt.firstSub === claim.firstSub;
-  if (isAsClaimed) return rebuilt;
+    rebuiltSection.rows === claim.rows &&
+    rebuiltSection.plainBytes === claim.plainBytes &&
+    rebuiltSection.firstMain === claim.firstMain &&
+    rebuiltSection.firstSub === claim.firstSub;
+  if (isAsClaimed) return rebuiltSection;
   throw new KlosetStoreError(
     'object.malformed',
     `the chunk ${claim.digest} does not hold the rows that snapshots expect there`,

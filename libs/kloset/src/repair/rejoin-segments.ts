@@ -16,19 +16,19 @@ export async function rejoinIntactSegments(
 ): Promise<void> {
   const name = changeLogObjectName(cluster.id, id);
   const bytes = await ignoreObjectError(getObject(cluster.store, name, SEGMENT_BYTES.most, signal), signal);
-  const modified = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
-  if (bytes !== undefined) await rejoinSegmentsOf(cluster, { id, modified }, bytes, signal);
+  const modifiedAt = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
+  if (bytes !== undefined) await rejoinObjectSegments(cluster, { id, modified: modifiedAt }, bytes, signal);
 }
 
 /** Like {@link rejoinIntactSegments}, for an object that has been read. */
-export async function rejoinSegmentsOf(
+export async function rejoinObjectSegments(
   cluster: Cluster,
   object: { readonly id: string; readonly modified: Date },
   bytes: Buffer,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const name = changeLogObjectName(cluster.id, object.id);
-  const unlessDamaged = <T>(readItems: () => readonly T[]): readonly T[] => {
+  const readUnlessDamaged = <T>(readItems: () => readonly T[]): readonly T[] => {
     try {
       return readItems();
     } catch (error) {
@@ -36,15 +36,16 @@ export async function rejoinSegmentsOf(
       return [];
     }
   };
-  const intact = unlessDamaged(() => verifyAndListSegmentsUnlessRevoked(cluster, object, bytes)).flatMap(
-    ({ offset, size, ...segment }) =>
-      unlessDamaged(() => {
-        const chunk = bytes.subarray(offset, offset + size);
-        requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
-        return [{ ...segment, chunk }];
-      }),
+  const intactSegments = readUnlessDamaged(() =>
+    verifyAndListSegmentsUnlessRevoked(cluster, object, bytes),
+  ).flatMap(({ offset, size, ...segment }) =>
+    readUnlessDamaged(() => {
+      const chunk = bytes.subarray(offset, offset + size);
+      requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
+      return [{ ...segment, chunk }];
+    }),
   );
-  if (intact.length === 0) return;
-  const { id, parts } = joinSegments(cluster, intact, object.id);
+  if (intactSegments.length === 0) return;
+  const { id, parts } = joinSegments(cluster, intactSegments, object.id);
   await cluster.store.storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
 }

@@ -10,7 +10,7 @@ import { putChangeLogCopy, putLossRecord } from './change-log-repair.ts';
 import { rejoinIntactSegments } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';
-import { maxObjectBytes, removeDamaged, findIntactCopy } from './intact-copy.ts';
+import { getMaxObjectBytes, removeDamaged, findIntactCopy } from './intact-copy.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
 /**
@@ -28,7 +28,7 @@ export async function repair(
   onStep: (step: RepairStep) => void = () => undefined,
 ): Promise<RepairResult> {
   const completedSteps: RepairStep[] = [];
-  const failed: { step: RepairStep; error: Error }[] = [];
+  const failedSteps: { step: RepairStep; error: Error }[] = [];
   /** The lost objects that already have a marker. Many snapshots lose the same ones. */
   const markedLost = new Set<string>();
   for (const step of steps) {
@@ -39,16 +39,16 @@ export async function repair(
       completedSteps.push(step);
     } catch (error) {
       if (!isObjectError(error)) throw error;
-      failed.push({ step, error });
+      failedSteps.push({ step, error });
     }
   }
-  const stillDamaged = new Set(failed.map(({ step }) => parseObjectName(step.object).id));
+  const stillDamaged = new Set(failedSteps.map(({ step }) => parseObjectName(step.object).id));
   for (const { cluster, damaged } of notes) {
     const isDamaged = (digest: string): boolean => damaged.has(digest) || stillDamaged.has(digest);
     const { notes: ids } = await listClusterObjects(cluster);
     await removeRepairedFromDamageNotes(cluster, ids, isDamaged, options.now?.() ?? new Date());
   }
-  return { done: completedSteps, failed };
+  return { done: completedSteps, failed: failedSteps };
 }
 
 async function executeRepairStep(
@@ -80,7 +80,7 @@ async function executeRepairStep(
       if (isJoinedId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
       // An index that decrypts may still differ from the headers, and nothing depends on it.
       if (isIndexId(digest)) await cluster.store.storage.delete(object);
-      else await removeDamaged(cluster, object, maxObjectBytes(object));
+      else await removeDamaged(cluster, object, getMaxObjectBytes(object));
   }
 }
 

@@ -1,5 +1,5 @@
 import { isExtraBase } from '../change-log/replay-limit.ts';
-import { timeOfId } from '../format/object-names.ts';
+import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import {
   type Candidate,
@@ -39,19 +39,19 @@ export function findAnomaly(
 ): RetentionAnomaly | undefined {
   const isNotYetAccepted = ({ arrived }: Candidate): boolean =>
     schedule.accepted === undefined || arrived > schedule.accepted;
-  const ahead = oldestFirst.find(
+  const futureDatedSnapshot = oldestFirst.find(
     (each) => isNotYetAccepted(each) && +each.time - +each.arrived > MAX_SKEW_MS,
   );
-  if (ahead !== undefined) {
-    const message = `${ahead.id} is dated in the future: it was stored at ${ahead.arrived.toISOString()}`;
-    return { code: 'retention.wrong-time', message, snapshot: ahead.id };
+  if (futureDatedSnapshot !== undefined) {
+    const message = `${futureDatedSnapshot.id} is dated in the future: it was stored at ${futureDatedSnapshot.arrived.toISOString()}`;
+    return { code: 'retention.wrong-time', message, snapshot: futureDatedSnapshot.id };
   }
   // Extra base snapshots follow no schedule, and must not split one large loss of keys into small ones.
-  const scheduled = oldestFirst.filter(({ summary }) => !isExtraBase(summary));
+  const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBase(summary));
   return (
     findKeyCountDrop(oldestFirst, isNotYetAccepted) ??
-    findKeyCountDrop(scheduled, isNotYetAccepted) ??
-    findExcessSnapshots(scheduled, schedule)
+    findKeyCountDrop(scheduledSnapshots, isNotYetAccepted) ??
+    findExcessSnapshots(scheduledSnapshots, schedule)
   );
 }
 
@@ -59,17 +59,18 @@ function findKeyCountDrop(
   oldestFirst: readonly SummarizedCandidate[],
   isNew: (each: Candidate) => boolean,
 ): RetentionAnomaly | undefined {
-  const byId = new Map(oldestFirst.map((each) => [each.id, each.summary]));
-  let before: SnapshotSummary | undefined;
-  for (const each of oldestFirst) {
-    const { summary } = each;
+  const summariesById = new Map(oldestFirst.map((each) => [each.id, each.summary]));
+  let previousSnapshot: SnapshotSummary | undefined;
+  for (const candidate of oldestFirst) {
+    const { summary } = candidate;
     if (summary.source === 'file' || summary.encoding === 'opaque') continue;
-    const parent = (summary.parent === undefined ? undefined : byId.get(summary.parent)) ?? before;
-    before = summary;
-    if (!isNew(each) || parent === undefined || parent.encoding === 'opaque') continue;
-    const [had, has] = comparableKeyOrRowCounts(parent, summary);
-    if (!isHalved(had, has) || isExplainedByCompaction(parent, summary)) continue;
-    const message = `${summary.id} has ${has} keys; ${parent.id}, the one before it, had ${had}`;
+    const parent =
+      (summary.parent === undefined ? undefined : summariesById.get(summary.parent)) ?? previousSnapshot;
+    previousSnapshot = summary;
+    if (!isNew(candidate) || parent === undefined || parent.encoding === 'opaque') continue;
+    const [parentCount, currentCount] = comparableKeyOrRowCounts(parent, summary);
+    if (!isHalved(parentCount, currentCount) || isExplainedByCompaction(parent, summary)) continue;
+    const message = `${summary.id} has ${currentCount} keys; ${parent.id}, the one before it, had ${parentCount}`;
     return { code: 'retention.collapse', message, snapshot: summary.id };
   }
   return undefined;
@@ -84,10 +85,14 @@ function isHalved(had: number, has: number): boolean {
  * about one row, so the count less the uncompacted revisions estimates the objects that existed at the last compaction.
  */
 function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSummary): boolean {
-  const [had = 0, has = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];
-  if (has < MIN_KEYS || had === 0 || summary.compactRevision <= parent.compactRevision) return false;
-  const compacted = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
-  return !isHalved(had - compacted, has - (summary.revision - summary.compactRevision));
+  const [parentCount = 0, currentCount = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];
+  if (currentCount < MIN_KEYS || parentCount === 0 || summary.compactRevision <= parent.compactRevision)
+    return false;
+  const compactedRevisions = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
+  return !isHalved(
+    parentCount - compactedRevisions,
+    currentCount - (summary.revision - summary.compactRevision),
+  );
 }
 
 /**
@@ -99,39 +104,39 @@ function comparableKeyOrRowCounts(
   summary: SnapshotSummary,
 ): [had: number, has: number] {
   if (parent.kubernetes !== undefined) return [parent.kubernetes.keys, summary.kubernetes?.keys ?? 0];
-  const compacted = Math.max(0, summary.compactRevision - parent.compactRevision);
-  return [parent.rows.total - compacted, summary.rows.total];
+  const compactedRevisions = Math.max(0, summary.compactRevision - parent.compactRevision);
+  return [parent.rows.total - compactedRevisions, summary.rows.total];
 }
 
 function findExcessSnapshots(
   oldestFirst: readonly SummarizedCandidate[],
   schedule: BackupSchedule,
 ): RetentionAnomaly | undefined {
-  const { every } = schedule;
-  if (every === undefined) return undefined;
-  const inTime = oldestFirst.filter(arrivedOnTime);
-  const close = findSnapshotsCloserThanScheduled(inTime, schedule);
-  const [first] = inTime.filter(({ id }) => close.has(id));
-  if (first === undefined) return undefined;
+  const { every: intervalMs } = schedule;
+  if (intervalMs === undefined) return undefined;
+  const onTimeSnapshots = oldestFirst.filter(arrivedOnTime);
+  const close = findSnapshotsCloserThanScheduled(onTimeSnapshots, schedule);
+  const [firstSnapshot] = onTimeSnapshots.filter(({ id }) => close.has(id));
+  if (firstSnapshot === undefined) return undefined;
   // For each run of close snapshots, compare their number with what the schedule allows in that time.
   let excess = 0;
-  let begin: SummarizedCandidate | undefined;
+  let firstInRun: SummarizedCandidate | undefined;
   let count = 0;
-  for (const each of [...inTime, undefined]) {
-    if (each !== undefined && close.has(each.id)) {
-      begin ??= each;
+  for (const candidate of [...onTimeSnapshots, undefined]) {
+    if (candidate !== undefined && close.has(candidate.id)) {
+      firstInRun ??= candidate;
       count++;
-      const scheduled = Math.floor((+each.time - +begin.time) / every) + 1;
-      excess = Math.max(excess, count - scheduled);
+      const scheduledCount = Math.floor((+candidate.time - +firstInRun.time) / intervalMs) + 1;
+      excess = Math.max(excess, count - scheduledCount);
     } else {
-      begin = undefined;
+      firstInRun = undefined;
       count = 0;
     }
   }
   const total = close.size;
   if (excess <= MANUAL_BACKUPS && total <= 4 * MANUAL_BACKUPS) return undefined;
-  const message = `${total} snapshots since ${first.id} are closer together than the backup interval of ${Math.round(every / 60_000)} minutes`;
-  return { code: 'retention.too-many', message, snapshot: first.id };
+  const message = `${total} snapshots since ${firstSnapshot.id} are closer together than the backup interval of ${Math.round(intervalMs / 60_000)} minutes`;
+  return { code: 'retention.too-many', message, snapshot: firstSnapshot.id };
 }
 
 /** The backup interval is estimated from this many recent backups. */
@@ -156,7 +161,7 @@ export function estimateBackupInterval(oldestFirst: readonly SummarizedCandidate
     .filter((each) => arrivedOnTime(each) && each.summary.source === 'cluster' && !ancestors.has(each.id))
     .flatMap(({ time, summary }) => {
       const parent = skipExtraBases(summary.parent);
-      return parent === undefined ? [] : [+time - +timeOfId(parent)];
+      return parent === undefined ? [] : [+time - +parseIdTime(parent)];
     })
     .filter((distance) => distance > 0)
     .slice(-MAX_SAMPLES);

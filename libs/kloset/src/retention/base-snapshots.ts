@@ -1,6 +1,6 @@
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
-import { spanOfSnapshot } from '../change-log/change-log-holes.ts';
+import { getSnapshotSpan } from '../change-log/change-log-holes.ts';
 import { findReplayLimit, measureReplay } from '../change-log/replay-limit.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
@@ -50,37 +50,42 @@ export async function findRequiredBaseSnapshots(
 ): Promise<ReadonlySet<string>> {
   const bases = new Set<string>();
   if (oldestFirst.every(({ id }) => stays(id))) return bases;
-  const corrupt = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   for (const { snapshots, segments } of await readTimelines(cluster, oldestFirst, signal)) {
-    const unusable = new Set(segments.filter(({ digest }) => corrupt.has(digest)).map(({ id }) => id));
+    const unusableIds = new Set(
+      segments.filter(({ digest }) => corruptDigests.has(digest)).map(({ id }) => id),
+    );
     // The last kept snapshot from which the change log leads to the current one. Its record is read only if a decision depends on it.
     let base: { readonly summary: SnapshotSummary; isDamaged?: boolean; replayBytes: number } | undefined;
     for (const [index, summary] of snapshots.entries()) {
-      const next = snapshots[index + 1];
-      const target = next?.revision ?? Infinity;
-      const successor = next ?? oldestFirst[oldestFirst.indexOf(summary) + 1];
-      const until = successor === undefined ? Infinity : Date.parse(successor.time);
+      const nextSnapshot = snapshots[index + 1];
+      const target = nextSnapshot?.revision ?? Infinity;
+      const successor = nextSnapshot ?? oldestFirst[oldestFirst.indexOf(summary) + 1];
+      const untilMs = successor === undefined ? Infinity : Date.parse(successor.time);
       // A repair may restore a corrupt segment, so its base snapshot is still needed.
       const plan = planReplay(summary, target, segments);
       const isReplayed = plan.segments.length > 0;
       const replayBytes = measureReplay(plan.segments);
       if (base !== undefined) base.replayBytes += replayBytes;
-      if (!stays(summary.id) && (isReplayed || isLastWithLoggedRevision(summary, next, segments))) {
+      if (!stays(summary.id) && (isReplayed || isLastWithLoggedRevision(summary, nextSnapshot, segments))) {
         if (base !== undefined)
-          base.isDamaged ??= await isSnapshotDamaged(cluster, listing, corrupt, base.summary.id);
+          base.isDamaged ??= await isSnapshotDamaged(cluster, listing, corruptDigests, base.summary.id);
         if (base === undefined || base.isDamaged === true) bases.add(summary.id);
         else if (isReplayed) {
-          const isTooOld = until - Date.parse(base.summary.time) > MAX_REPLAY_MS;
+          const isTooOld = untilMs - Date.parse(base.summary.time) > MAX_REPLAY_MS;
           if (isTooOld || base.replayBytes > findReplayLimit(base.summary, minReplayLimitBytes))
             bases.add(summary.id);
         }
       }
       const hasLastWrites =
-        next === undefined && segments.length > 0 && segments.every(({ to }) => to < summary.revision);
+        nextSnapshot === undefined &&
+        segments.length > 0 &&
+        segments.every(({ to }) => to < summary.revision);
       if (hasLastWrites && !stays(summary.id)) bases.add(summary.id);
       if (stays(summary.id) || bases.has(summary.id)) base = { summary, replayBytes };
-      const { reached } = unusable.size === 0 ? plan : planReplay(summary, target, segments, unusable);
-      if (reached < target) base = undefined;
+      const { reached: reachedRevision } =
+        unusableIds.size === 0 ? plan : planReplay(summary, target, segments, unusableIds);
+      if (reachedRevision < target) base = undefined;
     }
   }
   return bases;
@@ -92,7 +97,7 @@ function isLastWithLoggedRevision(
   next: SnapshotSummary | undefined,
   segments: readonly SegmentOutline[],
 ): boolean {
-  const span = spanOfSnapshot(summary);
-  const end = Math.min(span.to, next === undefined ? Infinity : spanOfSnapshot(next).after);
+  const span = getSnapshotSpan(summary);
+  const end = Math.min(span.to, next === undefined ? Infinity : getSnapshotSpan(next).after);
   return segments.some(({ after, to }) => Math.max(after, span.after) < Math.min(to, end));
 }

@@ -81,30 +81,30 @@ export function chooseSnapshotsToKeep(
   rules: RetentionRules,
   schedule: BackupSchedule = {},
 ): Map<string, KeepReason[]> {
-  const kept = new Map<string, KeepReason[]>();
+  const keepReasonsById = new Map<string, KeepReason[]>();
   const oldestFirst = candidates.toSorted((a, b) => +a.time - +b.time || (a.id < b.id ? -1 : 1));
   const batches = assignArrivalBatches(oldestFirst);
   const classify = createPeriodClassifier(rules.timeZone);
-  const dated = oldestFirst.map((each): BatchedCandidate => ({
+  const batchedCandidates = oldestFirst.map((each): BatchedCandidate => ({
     ...each,
     batch: batches.get(each.id)!,
     slots: classify(each.time),
   }));
   const isClose = findSnapshotsCloserThanScheduled(oldestFirst.filter(arrivedOnTime), schedule);
-  for (const [batch, members] of Map.groupBy(dated, (each) => each.batch)) {
+  for (const [batch, members] of Map.groupBy(batchedCandidates, (each) => each.batch)) {
     const batchArrival = Math.max(...members.map(({ arrived }) => +arrived));
-    const competing =
+    const competitors =
       batch === ON_TIME_BATCH
         ? members
-        : dated.filter((each) => each.batch <= batch || +each.time > batchArrival);
-    applyRules(competing, isClose, rules, (each, reason) => {
+        : batchedCandidates.filter((each) => each.batch <= batch || +each.time > batchArrival);
+    applyRules(competitors, isClose, rules, (each, reason) => {
       if (each.batch !== batch) return;
-      const reasons = kept.get(each.id) ?? [];
+      const reasons = keepReasonsById.get(each.id) ?? [];
       if (!reasons.includes(reason)) reasons.push(reason);
-      kept.set(each.id, reasons);
+      keepReasonsById.set(each.id, reasons);
     });
   }
-  return kept;
+  return keepReasonsById;
 }
 
 interface BatchedCandidate extends Candidate {
@@ -121,15 +121,16 @@ const ON_TIME_BATCH = 0;
 function assignArrivalBatches(candidates: readonly Candidate[]): ReadonlyMap<string, number> {
   const batches = new Map<string, number>();
   let batch = ON_TIME_BATCH + 1;
-  let before: Date | undefined;
-  for (const each of candidates.toSorted((a, b) => +a.arrived - +b.arrived)) {
-    if (arrivedOnTime(each)) {
-      batches.set(each.id, ON_TIME_BATCH);
+  let previousArrival: Date | undefined;
+  for (const candidate of candidates.toSorted((a, b) => +a.arrived - +b.arrived)) {
+    if (arrivedOnTime(candidate)) {
+      batches.set(candidate.id, ON_TIME_BATCH);
       continue;
     }
-    if (before !== undefined && +each.arrived - +before > MAX_ARRIVAL_DELAY_MS) batch++;
-    batches.set(each.id, batch);
-    before = each.arrived;
+    if (previousArrival !== undefined && +candidate.arrived - +previousArrival > MAX_ARRIVAL_DELAY_MS)
+      batch++;
+    batches.set(candidate.id, batch);
+    previousArrival = candidate.arrived;
   }
   return batches;
 }
@@ -145,12 +146,13 @@ export function findSnapshotsCloserThanScheduled(
 ): ReadonlySet<string> {
   const close = new Set<string>();
   if (every === undefined) return close;
-  for (let at = 1; at < oldestFirst.length; at++) {
-    const [one, other] = [oldestFirst[at - 1]!, oldestFirst[at]!];
-    if (accepted !== undefined && one.arrived <= accepted && other.arrived <= accepted) continue;
-    if (+other.time - +one.time >= every * TOO_CLOSE_FRACTION) continue;
-    close.add(one.id);
-    close.add(other.id);
+  for (let index = 1; index < oldestFirst.length; index++) {
+    const [earlierSnapshot, laterSnapshot] = [oldestFirst[index - 1]!, oldestFirst[index]!];
+    if (accepted !== undefined && earlierSnapshot.arrived <= accepted && laterSnapshot.arrived <= accepted)
+      continue;
+    if (+laterSnapshot.time - +earlierSnapshot.time >= every * TOO_CLOSE_FRACTION) continue;
+    close.add(earlierSnapshot.id);
+    close.add(laterSnapshot.id);
   }
   return close;
 }
@@ -163,13 +165,13 @@ function applyRules(
   rules: RetentionRules,
   keep: Keep,
 ): void {
-  const [oldest, newest] = [oldestFirst[0]!, oldestFirst.at(-1)!];
+  const [oldestSnapshot, newestSnapshot] = [oldestFirst[0]!, oldestFirst.at(-1)!];
   if (rules.within !== undefined) {
-    const begin = subtractDuration(rules.within, newest.time);
-    for (const each of oldestFirst) if (each.time > begin) keep(each, 'within');
+    const windowStart = subtractDuration(rules.within, newestSnapshot.time);
+    for (const candidate of oldestFirst) if (candidate.time > windowStart) keep(candidate, 'within');
   }
   const newestFirst = oldestFirst.toReversed();
-  const limits = { isClose, keep, oldest };
+  const limits = { isClose, keep, oldest: oldestSnapshot };
   keepBestOfGroups(
     newestFirst.map((each) => [each]),
     rules.last,
@@ -211,18 +213,19 @@ function keepBestOfGroups(
     oldest,
   }: { readonly isClose: ReadonlySet<string>; readonly keep: Keep; readonly oldest: BatchedCandidate },
 ): void {
-  let left = count === -1 ? Infinity : count;
+  let remainingCount = count === -1 ? Infinity : count;
   for (const group of groups) {
-    if (left === 0) return;
-    const best = group.find(({ id }) => !isClose.has(id));
-    for (const each of group) {
-      if (isClose.has(each.id) && (best === undefined || each.time > best.time)) keep(each, 'close-together');
+    if (remainingCount === 0) return;
+    const bestCandidate = group.find(({ id }) => !isClose.has(id));
+    for (const candidate of group) {
+      if (isClose.has(candidate.id) && (bestCandidate === undefined || candidate.time > bestCandidate.time))
+        keep(candidate, 'close-together');
     }
     // A group of only suspicious snapshots does not count, or an attacker could use up the limit.
-    if (best === undefined) continue;
-    keep(best, reason);
-    left--;
+    if (bestCandidate === undefined) continue;
+    keep(bestCandidate, reason);
+    remainingCount--;
   }
   // While the rule has not reached its limit, also keep the oldest snapshot, as restic does.
-  if (left > 0) keep(oldest, reason);
+  if (remainingCount > 0) keep(oldest, reason);
 }

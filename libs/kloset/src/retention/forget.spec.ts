@@ -1,7 +1,7 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { newTimestampedId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
+import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import {
   createCredentialRing,
   issueMaintenanceCredential,
@@ -160,7 +160,7 @@ describe('forgetting', () => {
   it('does not let snapshots written with retired keys displace others', async () => {
     const ids = await hourly(range(0, 3));
     const made = await hourly(range(20, 24));
-    cluster = { ...cluster, ring: ownerRing(addEpoch(test.bundle, new Date(begin + 10 * HOUR))) };
+    cluster = { ...cluster, ring: createOwnerRing(addEpoch(test.bundle, new Date(begin + 10 * HOUR))) };
     const found = await plan({ last: 2 });
     expect(found.stopped).toBeUndefined();
     expect(found.decisions.map(({ snapshot, reasons }) => [snapshot.id, reasons])).toEqual([

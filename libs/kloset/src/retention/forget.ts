@@ -89,39 +89,45 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const { rules, signal, labels = {}, wantedElsewhere } = options;
   validateRetentionRules(rules);
   const listing = await listClusterObjects(cluster, signal);
-  const { present, late, unreadable, pinned, last, usual } = await withSummaryCache(
-    cluster,
-    listing,
-    (read) =>
-      readSnapshotHistory(cluster, listing, (id) => {
-        signal?.throwIfAborted();
-        return read(id);
-      }),
+  const {
+    present: presentSnapshots,
+    late,
+    unreadable,
+    pinned,
+    last,
+    usual,
+  } = await withSummaryCache(cluster, listing, (read) =>
+    readSnapshotHistory(cluster, listing, (id) => {
+      signal?.throwIfAborted();
+      return read(id);
+    }),
   );
   const history = { accepted: last?.arrived, every: options.every ?? last?.every ?? usual };
 
   const hasLabels = ({ summary }: SummarizedCandidate): boolean =>
     Object.entries(labels).every(([key, value]) => summary.labels[key] === value);
-  const byRules = applyRulesBesideExtraBases(present.filter(hasLabels), rules, history);
-  const always = await findAlwaysKept(cluster, present, listing.snapshots);
-  const subject = [...present, ...late].filter(hasLabels).sort(compareByTime);
+  const ruleKeepReasons = applyRulesBesideExtraBases(presentSnapshots.filter(hasLabels), rules, history);
+  const keepReasonsById = await findAlwaysKept(cluster, presentSnapshots, listing.snapshots);
+  const subject = [...presentSnapshots, ...late].filter(hasLabels).sort(compareByTime);
   const reasonsById = new Map(
     subject.map(({ id }): [string, KeepReason[]] => [
       id,
       [
         ...(late.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
-        ...(always.get(id) ?? []),
+        ...(keepReasonsById.get(id) ?? []),
         ...(pinned.has(id) ? (['pinned'] as const) : []),
         ...(wantedElsewhere?.has(id) === true ? (['not-copied'] as const) : []),
-        ...(byRules.get(id) ?? []),
+        ...(ruleKeepReasons.get(id) ?? []),
       ],
     ]),
   );
-  const possibleBases = present.filter(canBeBaseSnapshot);
+  const possibleBases = presentSnapshots.filter(canBeBaseSnapshot);
   const isKept = (id: string): boolean => reasonsById.get(id)?.length !== 0;
-  const withHostFiles = present.findLast(({ worth, summary }) => worth > 0 && hasHostFiles(summary));
-  if (withHostFiles !== undefined && !isKept(withHostFiles.id))
-    reasonsById.set(withHostFiles.id, ['host-files']);
+  const lastHostFilesSnapshot = presentSnapshots.findLast(
+    ({ worth, summary }) => worth > 0 && hasHostFiles(summary),
+  );
+  if (lastHostFilesSnapshot !== undefined && !isKept(lastHostFilesSnapshot.id))
+    reasonsById.set(lastHostFilesSnapshot.id, ['host-files']);
   for (const id of await findRequiredBaseSnapshots(
     cluster,
     listing,
@@ -135,17 +141,17 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     keep: isKept(id),
     reasons: reasonsById.get(id)!,
   }));
-  const stopped = findAnomaly(present, history);
-  const newest = present.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
+  const anomaly = findAnomaly(presentSnapshots, history);
+  const newestSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const isSlower =
     last?.every !== undefined && usual !== undefined && usual > last.every * NEW_SCHEDULE_FACTOR;
   return {
     cluster,
     decisions,
-    stopped,
+    stopped: anomaly,
     unreadable,
     history,
-    current: newest && { upTo: newest.id, arrived: newest.arrived, every: usual },
+    current: newestSnapshot && { upTo: newestSnapshot.id, arrived: newestSnapshot.arrived, every: usual },
     shouldAcceptCurrent: last === undefined || isSlower,
   };
 }
@@ -160,15 +166,18 @@ function applyRulesBesideExtraBases(
   schedule: BackupSchedule,
 ): ReadonlyMap<string, KeepReason[]> {
   const extras = new Set(candidates.filter(({ summary }) => isExtraBase(summary)).map(({ id }) => id));
-  const kept = chooseSnapshotsToKeep(
+  const keepReasonsById = chooseSnapshotsToKeep(
     candidates.filter(({ id }) => !extras.has(id)),
     rules,
     schedule,
   );
-  if (extras.size === 0) return kept;
-  const ranked = candidates.map((each) => (extras.has(each.id) ? { ...each, worth: 0 as const } : each));
-  for (const [id, reasons] of chooseSnapshotsToKeep(ranked, rules)) if (extras.has(id)) kept.set(id, reasons);
-  return kept;
+  if (extras.size === 0) return keepReasonsById;
+  const rankedCandidates = candidates.map((each) =>
+    extras.has(each.id) ? { ...each, worth: 0 as const } : each,
+  );
+  for (const [id, reasons] of chooseSnapshotsToKeep(rankedCandidates, rules))
+    if (extras.has(id)) keepReasonsById.set(id, reasons);
+  return keepReasonsById;
 }
 
 /**
@@ -184,13 +193,13 @@ export async function applyForgetPlan(
 ): Promise<string[]> {
   if (plan.stopped !== undefined) return [];
   const { cluster, current, shouldAcceptCurrent } = plan;
-  const expired = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
+  const expiredIds = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (shouldAcceptCurrent && current !== undefined) await acceptSnapshotAnomalies(cluster, current, now);
-  await forEachConcurrently(expired, { atOnce: WRITE_CONCURRENCY }, async (id) => {
+  await forEachConcurrently(expiredIds, { atOnce: WRITE_CONCURRENCY }, async (id) => {
     signal?.throwIfAborted();
     await putMarker(cluster, 'forgotten', id, {}, now);
   });
-  return expired;
+  return expiredIds;
 }
 
 /**

@@ -20,21 +20,21 @@ export async function forgetSnapshot(cluster: Cluster, snapshot: string, now = n
 /** @throws KlosetStoreError `snapshot.stays` */
 export async function requireForgettable(cluster: Cluster, snapshot: string): Promise<void> {
   const listing = await listClusterObjects(cluster);
-  const { present, pinned } = await withSummaryCache(cluster, listing, (read) =>
+  const { present: presentSnapshots, pinned } = await withSummaryCache(cluster, listing, (read) =>
     readSnapshotHistory(cluster, listing, read),
   );
-  const [why] = [
-    ...((await findAlwaysKept(cluster, present, listing.snapshots)).get(snapshot) ?? []),
+  const [keepReason] = [
+    ...((await findAlwaysKept(cluster, presentSnapshots, listing.snapshots)).get(snapshot) ?? []),
     ...(pinned.has(snapshot) ? (['pinned'] as const) : []),
   ];
-  if (why !== undefined) {
-    const is =
-      why === 'pinned'
+  if (keepReason !== undefined) {
+    const reasonPhrase =
+      keepReason === 'pinned'
         ? 'is pinned'
-        : `is the ${why === 'newest' ? 'newest' : 'newest verified'} snapshot of its cluster`;
-    throw new KlosetStoreError('snapshot.stays', `${snapshot} ${is} and cannot be forgotten`, {
+        : `is the ${keepReason === 'newest' ? 'newest' : 'newest verified'} snapshot of its cluster`;
+    throw new KlosetStoreError('snapshot.stays', `${snapshot} ${reasonPhrase} and cannot be forgotten`, {
       advice:
-        why === 'pinned'
+        keepReason === 'pinned'
           ? 'Unpin it first with `etcd-kloset pin --undo`.'
           : 'Make another verified backup first.',
       context: { snapshot },

@@ -68,14 +68,14 @@ export function subtractDuration(within: string, newest: Date): Date {
   const [years = 0, months = 0, days = 0, hours = 0] = (match.slice(1) as (string | undefined)[]).map(
     (digits) => Number(digits ?? 0),
   );
-  const begin = new Date(newest);
-  begin.setUTCFullYear(
-    begin.getUTCFullYear() - years,
-    begin.getUTCMonth() - months,
-    begin.getUTCDate() - days,
+  const windowStart = new Date(newest);
+  windowStart.setUTCFullYear(
+    windowStart.getUTCFullYear() - years,
+    windowStart.getUTCMonth() - months,
+    windowStart.getUTCDate() - days,
   );
-  begin.setTime(begin.getTime() - hours * 3_600_000);
-  return Number.isNaN(begin.getTime()) ? new Date(0) : begin;
+  windowStart.setTime(windowStart.getTime() - hours * 3_600_000);
+  return Number.isNaN(windowStart.getTime()) ? new Date(0) : windowStart;
 }
 
 /** Which hour, day, week, month and year a time belongs to. */

@@ -59,39 +59,43 @@ export async function readSnapshotHistory(
   read: ReadSummary,
   onRefused?: (name: string, error: Error) => void,
 ): Promise<History> {
-  const [forgotten, pinned, accepted] = (await Promise.all(
+  const [forgottenMarkers, pinMarkers, acceptedMarkers] = (await Promise.all(
     (['forgotten', 'pinned', 'accepted'] as const).map((kind) =>
       readMarkers(cluster, kind, markers[kind], kind === 'forgotten' ? onRefused : undefined),
     ),
   )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
-  const incomplete = await readIncompleteIds(cluster, markers);
-  const unreadable: string[] = [];
+  const incompleteIds = await readIncompleteIds(cluster, markers);
+  const unreadableIds: string[] = [];
   const lateIds = new Set<string>();
   const readOne = async (id: string): Promise<SummarizedCandidate[]> => {
     try {
       const { summary, epoch } = await read(id);
       if (detectLateArrival(cluster.ring, epoch, id, arrivals.get(id)) === 'after') lateIds.add(id);
-      const worth = incomplete.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
-      return [{ id, time: new Date(summary.time), arrived: arrivals.get(id)!, worth, summary }];
+      const retentionRank = incompleteIds.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
+      return [
+        { id, time: new Date(summary.time), arrived: arrivals.get(id)!, worth: retentionRank, summary },
+      ];
     } catch (error) {
       if (!isObjectError(error)) throw error;
-      unreadable.push(id);
+      unreadableIds.push(id);
       return [];
     }
   };
-  const dated = (await mapConcurrently(snapshots, READ_CONCURRENCY, readOne)).flat().sort(compareByTime);
-  const notForgotten = dated.filter(({ id }) => !forgotten.has(id));
-  const present = notForgotten.filter(({ id }) => !lateIds.has(id));
+  const datedSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readOne))
+    .flat()
+    .sort(compareByTime);
+  const unforgottenSnapshots = datedSnapshots.filter(({ id }) => !forgottenMarkers.has(id));
+  const presentSnapshots = unforgottenSnapshots.filter(({ id }) => !lateIds.has(id));
   return {
-    present,
-    late: notForgotten.filter(({ id }) => lateIds.has(id)),
-    forgotten: dated.filter(({ id }) => forgotten.has(id)),
-    forgottenIds: new Set(forgotten.keys()),
-    unreadable,
-    pinned: new Set([...pinned].filter(([, marker]) => isPinned(marker)).map(([id]) => id)),
-    incomplete,
-    last: findLastAcceptedHistory([...accepted.values()]),
-    usual: estimateBackupInterval(present),
+    present: presentSnapshots,
+    late: unforgottenSnapshots.filter(({ id }) => lateIds.has(id)),
+    forgotten: datedSnapshots.filter(({ id }) => forgottenMarkers.has(id)),
+    forgottenIds: new Set(forgottenMarkers.keys()),
+    unreadable: unreadableIds,
+    pinned: new Set([...pinMarkers].filter(([, marker]) => isPinned(marker)).map(([id]) => id)),
+    incomplete: incompleteIds,
+    last: findLastAcceptedHistory([...acceptedMarkers.values()]),
+    usual: estimateBackupInterval(presentSnapshots),
   };
 }
 
@@ -107,37 +111,42 @@ export async function findAlwaysKept(
   present: readonly SummarizedCandidate[],
   all: readonly string[],
 ): Promise<Map<string, KeepReason[]>> {
-  const byId = new Map(present.map((each) => [each.id, each.summary]));
-  const ids = [...byId.keys()].sort();
-  const latest = await chooseLatestSnapshot({
+  const summariesById = new Map(present.map((each) => [each.id, each.summary]));
+  const ids = [...summariesById.keys()].sort();
+  const latestSnapshot = await chooseLatestSnapshot({
     ids,
-    read: (id) => Promise.resolve(byId.get(id)),
+    read: (id) => Promise.resolve(summariesById.get(id)),
     now: () => store.storage.now().catch(() => new Date()),
   });
-  const always = new Map<string, KeepReason[]>();
-  const add = (id: string | undefined, reason: KeepReason): void => {
-    if (id !== undefined) always.set(id, [...new Set([...(always.get(id) ?? []), reason])]);
+  const keepReasonsById = new Map<string, KeepReason[]>();
+  const addKeepReason = (id: string | undefined, reason: KeepReason): void => {
+    if (id !== undefined) keepReasonsById.set(id, [...new Set([...(keepReasonsById.get(id) ?? []), reason])]);
   };
   // Older versions use the last id as the parent of the next backup.
-  add(
+  addKeepReason(
     all.findLast((id) => !isBackdatedId(id)),
     'newest',
   );
-  add(
+  addKeepReason(
     ids.findLast((id) => !isBackdatedId(id)),
     'newest',
   );
-  add(latest?.id, 'newest');
-  add(present.findLast(({ worth }) => worth === 2)?.id, 'newest-proven');
+  addKeepReason(latestSnapshot?.id, 'newest');
+  addKeepReason(present.findLast(({ worth }) => worth === 2)?.id, 'newest-proven');
   // `status` judges the backup schedule by this snapshot.
-  add(present.findLast(({ worth, summary }) => worth === 2 && !isExtraBase(summary))?.id, 'newest-proven');
-  return always;
+  addKeepReason(
+    present.findLast(({ worth, summary }) => worth === 2 && !isExtraBase(summary))?.id,
+    'newest-proven',
+  );
+  return keepReasonsById;
 }
 
 function findLastAcceptedHistory(markers: readonly Marker[]): Omit<AcceptedHistory, 'upTo'> | undefined {
-  const parsed = markers.flatMap(({ arrived, every }) => {
-    const at = new Date(String(arrived));
-    return Number.isNaN(+at) ? [] : [{ arrived: at, every: typeof every === 'number' ? every : undefined }];
+  const parsedMarkers = markers.flatMap(({ arrived, every }) => {
+    const arrivedAt = new Date(String(arrived));
+    return Number.isNaN(+arrivedAt)
+      ? []
+      : [{ arrived: arrivedAt, every: typeof every === 'number' ? every : undefined }];
   });
-  return parsed.sort((a, b) => +a.arrived - +b.arrived).at(-1);
+  return parsedMarkers.sort((a, b) => +a.arrived - +b.arrived).at(-1);
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { MEBIBYTE, POLICY, simulateHourlyBackups, type Cohort } from '../spec-support/simulated-store.ts';
 import { type ChunkUse } from './live-rows.ts';
-import { chunksToRewrite, YOUNG_MERGE_THRESHOLD } from './choose-chunks-to-rewrite.ts';
+import { chooseChunksToRewrite, YOUNG_MERGE_THRESHOLD } from './choose-chunks-to-rewrite.ts';
 
 const sampleChunkUse = (held: number, live: number, rows = live > 0 ? 100 : 0): ChunkUse => ({
   chunk: {
@@ -29,34 +29,38 @@ describe('the chunks to rewrite', () => {
       sampleChunkUse(FULL, FULL * 0.11),
       sampleChunkUse(FULL, FULL),
     ];
-    expect(chunksToRewrite(uses, 0, POLICY)).toEqual([false, true, false, false]);
+    expect(chooseChunksToRewrite(uses, 0, POLICY)).toEqual([false, true, false, false]);
   });
 
   it('include the least live chunks until enough of the total is live', () => {
     const uses = [0.5, 0.3, 0.9, 0.2, 0.6].map((live) => sampleChunkUse(FULL, FULL * live));
     // 2.5 of 5 are live. Rewriting the least live chunk makes it 2.5 of 4.2.
-    expect(chunksToRewrite(uses, 0, POLICY)).toEqual([false, false, false, true, false]);
+    expect(chooseChunksToRewrite(uses, 0, POLICY)).toEqual([false, false, false, true, false]);
     // New rows count as live, so no rewrite is needed here.
-    expect(chunksToRewrite(uses, FULL, POLICY)).toEqual([false, false, false, false, false]);
+    expect(chooseChunksToRewrite(uses, FULL, POLICY)).toEqual([false, false, false, false, false]);
   });
 
   it('never include chunks without live rows', () => {
-    expect(chunksToRewrite([sampleChunkUse(FULL, 0), sampleChunkUse(100, 0)], 0, POLICY)).toEqual([
+    expect(chooseChunksToRewrite([sampleChunkUse(FULL, 0), sampleChunkUse(100, 0)], 0, POLICY)).toEqual([
       false,
       false,
     ]);
-    expect(chunksToRewrite([], 5, POLICY)).toEqual([]);
+    expect(chooseChunksToRewrite([], 5, POLICY)).toEqual([]);
   });
 
   it('include eight small chunks of one tier, but not seven, and not chunks full of short rows', () => {
     const small = (count: number, rows?: number) =>
       Array.from({ length: count }, () => sampleChunkUse(1000, 1000, rows));
-    expect(chunksToRewrite(small(7), 0, POLICY)).toEqual(new Array(7).fill(false));
-    expect(chunksToRewrite(small(8), 0, POLICY)).toEqual(new Array(8).fill(true));
-    expect(chunksToRewrite(small(8, POLICY.chunkRows / 2 - 1), 0, POLICY)).toEqual(new Array(8).fill(true));
-    expect(chunksToRewrite(small(8, POLICY.chunkRows / 2), 0, POLICY)).toEqual(new Array(8).fill(false));
+    expect(chooseChunksToRewrite(small(7), 0, POLICY)).toEqual(new Array(7).fill(false));
+    expect(chooseChunksToRewrite(small(8), 0, POLICY)).toEqual(new Array(8).fill(true));
+    expect(chooseChunksToRewrite(small(8, POLICY.chunkRows / 2 - 1), 0, POLICY)).toEqual(
+      new Array(8).fill(true),
+    );
+    expect(chooseChunksToRewrite(small(8, POLICY.chunkRows / 2), 0, POLICY)).toEqual(
+      new Array(8).fill(false),
+    );
     const halves = Array.from({ length: 8 }, () => sampleChunkUse(FULL, FULL / 2 + 1));
-    expect(chunksToRewrite([...halves, sampleChunkUse(FULL, FULL)], FULL, POLICY)).toEqual(
+    expect(chooseChunksToRewrite([...halves, sampleChunkUse(FULL, FULL)], FULL, POLICY)).toEqual(
       new Array(9).fill(false),
     );
   });
@@ -70,15 +74,15 @@ describe('the chunks to rewrite', () => {
       ...use,
       chunk: { ...use.chunk, digest: String(i) },
     }));
-    expect(chunksToRewrite(uses, 0, POLICY, () => true)).toEqual([false, false, false]);
-    expect(chunksToRewrite(uses, 0, POLICY, (digest) => digest === '1')).toEqual([true, false, true]);
+    expect(chooseChunksToRewrite(uses, 0, POLICY, () => true)).toEqual([false, false, false]);
+    expect(chooseChunksToRewrite(uses, 0, POLICY, (digest) => digest === '1')).toEqual([true, false, true]);
     const small = Array.from({ length: YOUNG_MERGE_THRESHOLD - 1 }, () => sampleChunkUse(1000, 1000));
-    expect(chunksToRewrite(small, 0, POLICY, () => true)).not.toContain(true);
+    expect(chooseChunksToRewrite(small, 0, POLICY, () => true)).not.toContain(true);
   });
 
   it('include such young chunks only when very many small ones have accumulated', () => {
     const small = Array.from({ length: YOUNG_MERGE_THRESHOLD }, () => sampleChunkUse(1000, 1000));
-    expect(chunksToRewrite(small, 0, POLICY, () => true)).toEqual(small.map(() => true));
+    expect(chooseChunksToRewrite(small, 0, POLICY, () => true)).toEqual(small.map(() => true));
   });
 
   it('do not include older chunks because of dead rows in young ones', () => {
@@ -86,7 +90,7 @@ describe('the chunks to rewrite', () => {
       const use = sampleChunkUse(FULL, FULL * share);
       return { ...use, chunk: { ...use.chunk, digest: String(i) } };
     });
-    expect(chunksToRewrite(uses, 0, POLICY, (digest) => digest !== '2')).toEqual([false, false, false]);
+    expect(chooseChunksToRewrite(uses, 0, POLICY, (digest) => digest !== '2')).toEqual([false, false, false]);
   });
 
   it('always leave more than half of the stored data live', () => {
@@ -95,7 +99,7 @@ describe('the chunks to rewrite', () => {
       .map(([held, share]) => sampleChunkUse(held, Math.floor(held * share)));
     fc.assert(
       fc.property(fc.array(use, { maxLength: 40 }), fc.nat({ max: FULL }), (uses, newBytes) => {
-        const rewrite = chunksToRewrite(uses, newBytes, POLICY);
+        const rewrite = chooseChunksToRewrite(uses, newBytes, POLICY);
         let live = newBytes;
         let held = newBytes;
         uses.forEach(({ rows, bytes, chunk }, i) => {

@@ -16,7 +16,7 @@ export const DEFAULT_REWRITE: Omit<RewritePolicy, 'chunkBytes' | 'chunkRows'> = 
   minTotalLive: 0.55,
 };
 
-/** Young chunks are merged only when a tier has this many, instead of eight; see {@link chunksToRewrite}. */
+/** Young chunks are merged only when a tier has this many, instead of eight; see {@link chooseChunksToRewrite}. */
 export const YOUNG_MERGE_THRESHOLD = 64;
 
 /**
@@ -31,7 +31,7 @@ export const YOUNG_MERGE_THRESHOLD = 64;
  * @param isYoung receives a chunk's digest
  * @returns for each chunk, whether its live rows should be stored again as if they were new
  */
-export function chunksToRewrite(
+export function chooseChunksToRewrite(
   chunkUses: readonly ChunkUse[],
   newBytes: number,
   policy: RewritePolicy,
@@ -39,35 +39,35 @@ export function chunksToRewrite(
 ): boolean[] {
   const usedChunks = chunkUses.map((chunkUse, i) => ({ use: chunkUse, i })).filter(({ use }) => use.rows > 0);
   const rewrite = chunkUses.map(() => false);
-  const mature = usedChunks.filter(({ use }) => !isYoung(use.chunk.digest));
-  for (const { use, i } of mature) {
+  const matureChunks = usedChunks.filter(({ use }) => !isYoung(use.chunk.digest));
+  for (const { use, i } of matureChunks) {
     if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) rewrite[i] = true;
   }
 
   // Young chunks are left out of the totals, because rewriting other chunks cannot remove their dead rows.
-  let live = newBytes;
+  let liveBytes = newBytes;
   let totalBytes = newBytes;
-  for (const { use, i } of mature) {
-    live += use.bytes;
+  for (const { use, i } of matureChunks) {
+    liveBytes += use.bytes;
     totalBytes += rewrite[i] ? use.bytes : use.chunk.plainBytes;
   }
-  const deadestFirst = mature
+  const deadestFirst = matureChunks
     .filter(({ i }) => !rewrite[i])
     .sort((a, b) => a.use.bytes / a.use.chunk.plainBytes - b.use.bytes / b.use.chunk.plainBytes);
   for (const { use, i } of deadestFirst) {
-    if (live >= totalBytes * policy.minTotalLive) break;
+    if (liveBytes >= totalBytes * policy.minTotalLive) break;
     rewrite[i] = true;
     totalBytes -= use.chunk.plainBytes - use.bytes;
   }
 
   const markSmallChunksForMerge = (among: typeof usedChunks, fan?: number): void => {
     // A chunk with many short rows counts as full. Rewriting it would produce the same chunk every time.
-    const small = among.filter(({ use, i }) => !rewrite[i] && use.rows < policy.chunkRows / 2);
-    const sizes = small.map(({ use }) => use.bytes);
-    for (const at of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, fan))
-      rewrite[small[at]!.i] = true;
+    const smallChunks = among.filter(({ use, i }) => !rewrite[i] && use.rows < policy.chunkRows / 2);
+    const sizes = smallChunks.map(({ use }) => use.bytes);
+    for (const index of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, fan))
+      rewrite[smallChunks[index]!.i] = true;
   };
-  markSmallChunksForMerge(mature);
+  markSmallChunksForMerge(matureChunks);
   markSmallChunksForMerge(
     usedChunks.filter(({ use }) => isYoung(use.chunk.digest)),
     YOUNG_MERGE_THRESHOLD,

@@ -43,7 +43,7 @@ export async function* iterateLiveRows(
   chunks: readonly RowChunk[],
   loadTable: LoadTable,
 ): AsyncGenerator<StoredRows & { count: number }> {
-  const pending = chunks
+  const pendingChunks = chunks
     .map((chunk, i) => ({ chunk, i }))
     .sort((a, b) =>
       compareRevisions(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub),
@@ -55,25 +55,33 @@ export async function* iterateLiveRows(
     chunk: new Uint32Array(BLOCK_ROWS),
     index: new Uint32Array(BLOCK_ROWS),
   };
-  const active = new MinHeap(cursorPrecedes);
+  const activeCursors = new MinHeap(cursorPrecedes);
 
-  while (active.size > 0 || pending.length > 0) {
-    const next = pending.at(-1);
-    let firstCursor = active.peekMin();
-    if (next !== undefined && (firstCursor === undefined || !isBeforeChunk(firstCursor, next.chunk))) {
-      pending.pop();
-      const cursor = { chunk: next.i, rows: await tables.open(next.chunk), live: next.chunk.live, at: -1 };
+  while (activeCursors.size > 0 || pendingChunks.length > 0) {
+    const nextChunk = pendingChunks.at(-1);
+    let firstCursor = activeCursors.peekMin();
+    if (
+      nextChunk !== undefined &&
+      (firstCursor === undefined || !isBeforeChunk(firstCursor, nextChunk.chunk))
+    ) {
+      pendingChunks.pop();
+      const cursor = {
+        chunk: nextChunk.i,
+        rows: await tables.open(nextChunk.chunk),
+        live: nextChunk.chunk.live,
+        at: -1,
+      };
       advanceToLiveRow(cursor);
-      if (cursor.at < cursor.rows.count) active.add(cursor);
+      if (cursor.at < cursor.rows.count) activeCursors.add(cursor);
       continue;
     }
     firstCursor = firstCursor!;
-    const rival = active.peekSecondMin();
+    const rival = activeCursors.peekSecondMin();
     if (rival !== undefined && !cursorPrecedes(firstCursor, rival))
       throw duplicateRowError(firstCursor, chunks[firstCursor.chunk]!);
     while (firstCursor.at < firstCursor.rows.count) {
       if (rival !== undefined && !cursorPrecedes(firstCursor, rival)) break;
-      if (next !== undefined && !isBeforeChunk(firstCursor, next.chunk)) break;
+      if (nextChunk !== undefined && !isBeforeChunk(firstCursor, nextChunk.chunk)) break;
       copyRow(firstCursor, block);
       advanceToLiveRow(firstCursor);
       if (block.count === BLOCK_ROWS) {
@@ -81,8 +89,8 @@ export async function* iterateLiveRows(
         block.count = 0;
       }
     }
-    if (firstCursor.at < firstCursor.rows.count) active.siftDownMin();
-    else active.removeMin();
+    if (firstCursor.at < firstCursor.rows.count) activeCursors.siftDownMin();
+    else activeCursors.removeMin();
   }
   if (block.count > 0) yield block;
 }
@@ -149,9 +157,9 @@ function addTableDigestToError(error: unknown, table: string): unknown {
 /** Moves to the next live row. */
 function advanceToLiveRow(cursor: Cursor): void {
   cursor.at++;
-  const { live } = cursor;
-  if (live === undefined) return;
-  while (cursor.at < cursor.rows.count && !isLive(live, cursor.at)) cursor.at++;
+  const { live: liveMap } = cursor;
+  if (liveMap === undefined) return;
+  while (cursor.at < cursor.rows.count && !isLive(liveMap, cursor.at)) cursor.at++;
 }
 
 /** etcd never has two rows with the same revision, and the merge could not order them. */
@@ -176,16 +184,17 @@ function compareRevisions(mainA: number, subA: number, mainB: number, subB: numb
 }
 
 function copyRow(from: Cursor, to: StoredRows & { count: number }): void {
-  const { rows, at } = from;
+  const { rows, at: rowIndex } = from;
   const i = to.count++;
-  to.main[i] = rows.main[at]!;
-  to.sub[i] = rows.sub[at]!;
-  to.length[i] = rows.length[at]!;
-  to.tombstone[i] = rows.tombstone[at]!;
-  to.crc[i] = rows.crc[at]!;
-  for (let b = 0; b < 16; b++) to.hash[i * 16 + b] = rows.hash[at * 16 + b]!;
+  to.main[i] = rows.main[rowIndex]!;
+  to.sub[i] = rows.sub[rowIndex]!;
+  to.length[i] = rows.length[rowIndex]!;
+  to.tombstone[i] = rows.tombstone[rowIndex]!;
+  to.crc[i] = rows.crc[rowIndex]!;
+  for (let byteIndex = 0; byteIndex < 16; byteIndex++)
+    to.hash[i * 16 + byteIndex] = rows.hash[rowIndex * 16 + byteIndex]!;
   to.chunk[i] = from.chunk;
-  to.index[i] = at;
+  to.index[i] = rowIndex;
 }
 
 /**
@@ -209,25 +218,27 @@ export class MinHeap<T> {
 
   /** Returns the second smallest item. */
   peekSecondMin(): T | undefined {
-    const [, a, b] = this.#items;
-    return b === undefined || (a !== undefined && !this.#precedes(b, a)) ? a : b;
+    const [, leftChild, rightChild] = this.#items;
+    return rightChild === undefined || (leftChild !== undefined && !this.#precedes(rightChild, leftChild))
+      ? leftChild
+      : rightChild;
   }
 
   add(item: T): void {
-    let at = this.#items.push(item) - 1;
-    while (at > 0) {
-      const parentIndex = (at - 1) >>> 1;
+    let index = this.#items.push(item) - 1;
+    while (index > 0) {
+      const parentIndex = (index - 1) >>> 1;
       if (!this.#precedes(item, this.#items[parentIndex]!)) break;
-      this.#items[at] = this.#items[parentIndex]!;
-      at = parentIndex;
+      this.#items[index] = this.#items[parentIndex]!;
+      index = parentIndex;
     }
-    this.#items[at] = item;
+    this.#items[index] = item;
   }
 
   removeMin(): void {
-    const last = this.#items.pop()!;
+    const lastItem = this.#items.pop()!;
     if (this.#items.length === 0) return;
-    this.#items[0] = last;
+    this.#items[0] = lastItem;
     this.siftDownMin();
   }
 
@@ -235,17 +246,17 @@ export class MinHeap<T> {
   siftDownMin(): void {
     const items = this.#items;
     const item = items[0]!;
-    let at = 0;
+    let index = 0;
     for (;;) {
-      let childIndex = at * 2 + 1;
+      let childIndex = index * 2 + 1;
       if (childIndex >= items.length) break;
       if (childIndex + 1 < items.length && this.#precedes(items[childIndex + 1]!, items[childIndex]!))
         childIndex++;
       if (!this.#precedes(items[childIndex]!, item)) break;
-      items[at] = items[childIndex]!;
-      at = childIndex;
+      items[index] = items[childIndex]!;
+      index = childIndex;
     }
-    items[at] = item;
+    items[index] = item;
   }
 }
 
@@ -291,13 +302,13 @@ const MAX_CACHED_TABLE_BYTES = 16 * 1024 * 1024;
  * memory if they are small enough together, and are otherwise read again each time.
  */
 export function createTableLoader(cluster: Cluster, tables: readonly { readonly size: number }[]): LoadTable {
-  const largest = tables.reduce((maxSize, { size }) => Math.max(maxSize, size), 0);
-  const load: LoadTable = (digest) => readTable(cluster, digest, largest);
-  if (tables.reduce((sum, { size }) => sum + size, 0) > MAX_CACHED_TABLE_BYTES) return load;
+  const largestSize = tables.reduce((maxSize, { size }) => Math.max(maxSize, size), 0);
+  const loadTable: LoadTable = (digest) => readTable(cluster, digest, largestSize);
+  if (tables.reduce((sum, { size }) => sum + size, 0) > MAX_CACHED_TABLE_BYTES) return loadTable;
   const loadedTables = new Map<string, Promise<readonly TableSection[]>>();
   return (digest) => {
     let table = loadedTables.get(digest);
-    if (table === undefined) loadedTables.set(digest, (table = load(digest)));
+    if (table === undefined) loadedTables.set(digest, (table = loadTable(digest)));
     return table;
   };
 }

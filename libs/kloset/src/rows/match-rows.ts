@@ -37,10 +37,10 @@ export async function* matchRowsAgainstParent(
   const blocks = parent[Symbol.asyncIterator]();
   let block: StoredRows | undefined;
   let hashes: Uint32Array = new Uint32Array(0);
-  let at = 0;
-  const nextBlock = async (): Promise<void> => {
+  let indexInBlock = 0;
+  const readNextBlock = async (): Promise<void> => {
     const step = await blocks.next();
-    at = 0;
+    indexInBlock = 0;
     if (step.done === true) {
       block = undefined;
       return;
@@ -48,7 +48,7 @@ export async function* matchRowsAgainstParent(
     block = step.value;
     hashes = new Uint32Array(block.hash.buffer, block.hash.byteOffset, block.hash.length / 4);
   };
-  await nextBlock();
+  await readNextBlock();
 
   let chunk = new Int32Array(0);
   let index = new Uint32Array(0);
@@ -59,18 +59,24 @@ export async function* matchRowsAgainstParent(
       index = new Uint32Array(batch.count);
     }
     for (let i = 0; i < batch.count; i++) {
-      const main = f64[i * ROW_F64 + MAIN]!;
+      const mainRevision = f64[i * ROW_F64 + MAIN]!;
       const row = i * ROW_U32;
-      const sub = u32[row + SUB]!;
+      const subRevision = u32[row + SUB]!;
       while (block !== undefined) {
-        if (at === block.count) await nextBlock();
-        else if (block.main[at]! < main || (block.main[at] === main && block.sub[at]! < sub)) at++;
+        if (indexInBlock === block.count) await readNextBlock();
+        else if (
+          block.main[indexInBlock]! < mainRevision ||
+          (block.main[indexInBlock] === mainRevision && block.sub[indexInBlock]! < subRevision)
+        )
+          indexInBlock++;
         else break;
       }
       const isKnown =
-        block?.main[at] === main && block.sub[at] === sub && isSameRow(u32, row, block, hashes, at);
-      chunk[i] = isKnown ? block!.chunk[at]! : -1;
-      index[i] = isKnown ? block!.index[at]! : 0;
+        block?.main[indexInBlock] === mainRevision &&
+        block.sub[indexInBlock] === subRevision &&
+        isSameRow(u32, row, block, hashes, indexInBlock);
+      chunk[i] = isKnown ? block!.chunk[indexInBlock]! : -1;
+      index[i] = isKnown ? block!.index[indexInBlock]! : 0;
     }
     yield { batch, chunk, index };
   }

@@ -1,5 +1,5 @@
 import { RowCursor } from '../format/rows-payload-reader.ts';
-import { ROW_RAW, ROW_TOMBSTONE, sharedPrefixLength } from '../format/rows-payload.ts';
+import { ROW_RAW, ROW_TOMBSTONE, computeSharedPrefixLength } from '../format/rows-payload.ts';
 import { isLive } from './live-rows.ts';
 
 /** The index section of a chunk of rows, and its live map. */
@@ -76,7 +76,7 @@ interface RankedRow {
 }
 
 /** Yields all versions of one key in a chunk, live or not. */
-export function* rowsOfKey(index: Uint8Array, key: string): Generator<RankedRow> {
+export function* iterateRowsOfKey(index: Uint8Array, key: string): Generator<RankedRow> {
   const row = new Cursor({ index, live: undefined }, 0, undefined);
   if (row.next() === ENDED || !row.skipTo(Buffer.from(key, 'latin1')) || row.key !== key) return;
   const ranks = computeRevisionRanks(index);
@@ -86,8 +86,10 @@ export function* rowsOfKey(index: Uint8Array, key: string): Generator<RankedRow>
 
 function isKeyBefore({ keyBytes, keySize }: KeyRow, otherKey: Uint8Array): boolean {
   const maxLength = Math.min(keySize, otherKey.length);
-  const at = sharedPrefixLength(keyBytes, otherKey, maxLength);
-  return at < maxLength ? keyBytes[at]! < otherKey[at]! : keySize < otherKey.length;
+  const sharedLength = computeSharedPrefixLength(keyBytes, otherKey, maxLength);
+  return sharedLength < maxLength
+    ? keyBytes[sharedLength]! < otherKey[sharedLength]!
+    : keySize < otherKey.length;
 }
 
 const FIRST_KEY_BYTES = 512;
@@ -167,28 +169,28 @@ class Cursor implements KeyRow, KeyRun {
 
   #expandKey(): number {
     const walk = this.#walk;
-    const [before, size] = [this.keySize, walk.shared + walk.restSize];
+    const [previousSize, size] = [this.keySize, walk.shared + walk.restSize];
     if (size > this.keyBytes.length) {
       const grownKey = Buffer.allocUnsafe(size * 2);
-      this.keyBytes.copy(grownKey, 0, 0, before);
+      this.keyBytes.copy(grownKey, 0, 0, previousSize);
       this.keyBytes = grownKey;
     }
     this.keySize = size;
-    return walk.advanceKey(this.keyBytes, before);
+    return walk.advanceKey(this.keyBytes, previousSize);
   }
 }
 
 function computeRevisionRanks(index: Uint8Array): Uint32Array {
   const walk = new RowCursor(index);
   const { count } = walk;
-  const main = new Float64Array(count);
-  const sub = new Uint32Array(count);
+  const mainRevisions = new Float64Array(count);
+  const subRevisions = new Uint32Array(count);
   for (let i = 0; walk.next(); i++) {
-    main[i] = walk.main;
-    sub[i] = walk.sub;
+    mainRevisions[i] = walk.main;
+    subRevisions[i] = walk.sub;
   }
   const order = Uint32Array.from({ length: count }, (_, i) => i).sort(
-    (a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!,
+    (a, b) => mainRevisions[a]! - mainRevisions[b]! || subRevisions[a]! - subRevisions[b]!,
   );
   const ranks = new Uint32Array(count);
   order.forEach((row, rank) => (ranks[row] = rank));
@@ -263,29 +265,31 @@ class LoserTree<Run extends KeyRun> {
   #playMatch(match: number): number {
     const count = this.#runs.length;
     if (match >= count) return match - count;
-    const [a, b] = [this.#playMatch(2 * match), this.#playMatch(2 * match + 1)];
-    const isFirst = this.#isFirst(a, b);
-    this.#places[match] = isFirst ? b : a;
-    return isFirst ? a : b;
+    const [leftWinner, rightWinner] = [this.#playMatch(2 * match), this.#playMatch(2 * match + 1)];
+    const isFirst = this.#isFirst(leftWinner, rightWinner);
+    this.#places[match] = isFirst ? rightWinner : leftWinner;
+    return isFirst ? leftWinner : rightWinner;
   }
 
   #isFirst(a: number, b: number): boolean {
     const commonLengths = this.#commonLengths;
-    const [ofA, ofB] = [commonLengths[a]!, commonLengths[b]!];
-    return ofA === ofB ? ofA === ENDED || this.#compare(a, b, ofA) : ofA > ofB;
+    const [commonLengthA, commonLengthB] = [commonLengths[a]!, commonLengths[b]!];
+    return commonLengthA === commonLengthB
+      ? commonLengthA === ENDED || this.#compare(a, b, commonLengthA)
+      : commonLengthA > commonLengthB;
   }
 
   #compare(a: number, b: number, from: number): boolean {
-    const [left, right] = [this.#runs[a]!, this.#runs[b]!];
-    const { keyBytes: leftKey, keySize: leftSize } = left;
-    const { keyBytes: rightKey, keySize: rightSize } = right;
+    const [leftRun, rightRun] = [this.#runs[a]!, this.#runs[b]!];
+    const { keyBytes: leftKey, keySize: leftSize } = leftRun;
+    const { keyBytes: rightKey, keySize: rightSize } = rightRun;
     const maxLength = Math.min(leftSize, rightSize);
-    const at = sharedPrefixLength(leftKey, rightKey, maxLength, from);
+    const sharedLength = computeSharedPrefixLength(leftKey, rightKey, maxLength, from);
     let isFirst: boolean;
-    if (at < maxLength) isFirst = leftKey[at]! < rightKey[at]!;
+    if (sharedLength < maxLength) isFirst = leftKey[sharedLength]! < rightKey[sharedLength]!;
     else if (leftSize !== rightSize) isFirst = leftSize < rightSize;
-    else isFirst = left.main === right.main ? left.sub < right.sub : left.main < right.main;
-    this.#commonLengths[isFirst ? b : a] = at;
+    else isFirst = leftRun.main === rightRun.main ? leftRun.sub < rightRun.sub : leftRun.main < rightRun.main;
+    this.#commonLengths[isFirst ? b : a] = sharedLength;
     return isFirst;
   }
 }

@@ -6,7 +6,7 @@ import { FORMAT_VERSION } from '../objects/header.ts';
 import { type Cluster, readChunk } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
-import { bytesToIndexEnd, CHUNK_PREFIX_BYTES, decryptIndexSection } from '../objects/chunk-object.ts';
+import { readIndexEndOffset, CHUNK_PREFIX_BYTES, decryptIndexSection } from '../objects/chunk-object.ts';
 
 /**
  * Listing the etcd keys of a large snapshot means merging all of its chunks, so the result is kept in the
@@ -28,11 +28,11 @@ export async function readKeyList(
   snapshot: string,
   content: string,
 ): Promise<Uint8Array | undefined> {
-  const encryption = encryptionParams(cluster, content);
-  const encrypted = await cluster.store.cache?.get(keyListCacheName(cluster.id, snapshot), MAX_BYTES);
-  if (encrypted === undefined) return undefined;
+  const encryption = buildEncryptionParams(cluster, content);
+  const ciphertext = await cluster.store.cache?.get(keyListCacheName(cluster.id, snapshot), MAX_BYTES);
+  if (ciphertext === undefined) return undefined;
   try {
-    return decryptMetadata(encryption, encrypted);
+    return decryptMetadata(encryption, ciphertext);
   } catch {
     return undefined;
   }
@@ -47,11 +47,11 @@ export async function cacheKeyList(
 ): Promise<void> {
   await cluster.store.cache?.put(
     keyListCacheName(cluster.id, snapshot),
-    encryptMetadata(encryptionParams(cluster, content), list),
+    encryptMetadata(buildEncryptionParams(cluster, content), list),
   );
 }
 
-function encryptionParams({ ring, id: cluster }: Cluster, id: string): MetadataKeyAndContext {
+function buildEncryptionParams({ ring, id: cluster }: Cluster, id: string): MetadataKeyAndContext {
   const { store, epoch } = ring;
   return {
     key: deriveKey(ring.dataPrivateKey(epoch), 'key-list'),
@@ -76,26 +76,26 @@ export async function readKeySection(
   const { store, ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
   const cacheName = keySectionCacheName(id, chunk.digest);
-  const open = (beginning: Uint8Array): Uint8Array =>
+  const decryptKeySection = (beginning: Uint8Array): Uint8Array =>
     decryptIndexSection(
       beginning,
       (epoch) => ring.dataPrivateKey(epoch),
       { store: ring.store, cluster: id },
       name,
     );
-  const cached = await store.cache?.get(cacheName);
-  if (cached !== undefined) {
+  const cachedBytes = await store.cache?.get(cacheName);
+  if (cachedBytes !== undefined) {
     try {
-      return open(cached);
+      return decryptKeySection(cachedBytes);
     } catch (error) {
       rethrowKeyError(error);
       await store.cache?.forget(cacheName);
     }
   }
   try {
-    const beginning = await readChunkPrefix(cluster, chunk, name, signal);
-    const index = open(beginning);
-    await store.cache?.put(cacheName, beginning);
+    const prefixBytes = await readChunkPrefix(cluster, chunk, name, signal);
+    const index = decryptKeySection(prefixBytes);
+    await store.cache?.put(cacheName, prefixBytes);
     return index;
   } catch (error) {
     rethrowKeyError(error);
@@ -104,7 +104,7 @@ export async function readKeySection(
       (error instanceof StorageError && ['storage.not-found', 'storage.bad-range'].includes(error.code));
     if (!isBadObject) throw error;
     // Reading the whole chunk gives a precise error, or recovers the chunk from an older version.
-    return open(await readChunk(cluster, chunk.digest, chunk.objectSize));
+    return decryptKeySection(await readChunk(cluster, chunk.digest, chunk.objectSize));
   }
 }
 
@@ -121,8 +121,8 @@ async function readChunkPrefix(
 ): Promise<Uint8Array> {
   const readRange = (offset: number, end: number): Promise<Buffer> =>
     storage.get(name, { offset, length: end - offset }, { signal });
-  const first = await readRange(0, Math.min(objectSize, CHUNK_PREFIX_BYTES + rows * USUAL_ROW_BYTES));
-  const end = bytesToIndexEnd(first, name);
-  if (end <= first.length) return first.subarray(0, end);
-  return Buffer.concat([first, await readRange(first.length, Math.min(end, objectSize))]);
+  const firstBytes = await readRange(0, Math.min(objectSize, CHUNK_PREFIX_BYTES + rows * USUAL_ROW_BYTES));
+  const end = readIndexEndOffset(firstBytes, name);
+  if (end <= firstBytes.length) return firstBytes.subarray(0, end);
+  return Buffer.concat([firstBytes, await readRange(firstBytes.length, Math.min(end, objectSize))]);
 }

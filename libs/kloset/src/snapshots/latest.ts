@@ -1,4 +1,4 @@
-import { isBackdatedId, timeOfId } from '../format/object-names.ts';
+import { isBackdatedId, parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 
 /** The summary fields that decide which of two snapshots is newer. */
@@ -47,12 +47,12 @@ export async function chooseLatestSnapshot({ ids, read, now }: LatestInput): Pro
     records.set(id, record);
     return record;
   };
-  const eligible = ids.filter((id) => !isBackdatedId(id));
-  const complete = await dropTruncatedImports(eligible, readMemoized);
-  const latest = await latestByTime(complete, readMemoized, now);
-  if (latest === undefined || complete.length === eligible.length) return latest;
-  const warning = `${eligible.at(-1)!} was imported from a truncated file: the latest snapshot is ${latest.id}`;
-  return { ...latest, doubt: latest.doubt ?? warning };
+  const eligibleIds = ids.filter((id) => !isBackdatedId(id));
+  const completeIds = await dropTruncatedImports(eligibleIds, readMemoized);
+  const latestSnapshot = await findLatestByTime(completeIds, readMemoized, now);
+  if (latestSnapshot === undefined || completeIds.length === eligibleIds.length) return latestSnapshot;
+  const warning = `${eligibleIds.at(-1)!} was imported from a truncated file: the latest snapshot is ${latestSnapshot.id}`;
+  return { ...latestSnapshot, doubt: latestSnapshot.doubt ?? warning };
 }
 
 /**
@@ -65,43 +65,44 @@ async function dropTruncatedImports(
 ): Promise<readonly string[]> {
   if (ids.length < 2) return ids;
   for (let end = ids.length; end > 0 && end > ids.length - MAX_RECORDS_READ; end--) {
-    const last = await readDated(ids[end - 1]!);
-    const isTruncated = last?.source === 'file' && last.opaqueReason?.startsWith('bbolt.truncated') === true;
+    const lastSnapshot = await readDated(ids[end - 1]!);
+    const isTruncated =
+      lastSnapshot?.source === 'file' && lastSnapshot.opaqueReason?.startsWith('bbolt.truncated') === true;
     if (!isTruncated) return ids.slice(0, end);
   }
   // No complete snapshot was found, so keep them all.
   return ids;
 }
 
-async function latestByTime(
+async function findLatestByTime(
   ids: readonly string[],
   readDated: LatestInput['read'],
   now: LatestInput['now'],
 ): Promise<Latest | undefined> {
-  const top = ids.at(-1);
-  if (top === undefined) return undefined;
+  const lastId = ids.at(-1);
+  if (lastId === undefined) return undefined;
   const firstInFuture = await findFirstFutureIndex(ids, now);
   if (firstInFuture === ids.length) return chooseLatestPastDatedSnapshot(ids, readDated);
 
-  const past = ids.slice(0, firstInFuture);
-  const last = past.at(-1);
+  const pastIds = ids.slice(0, firstInFuture);
+  const lastPastId = pastIds.at(-1);
   const isLater =
-    last !== undefined &&
-    (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), readDated));
-  const clockWarning = `snapshot ${top} is dated in the future, so a clock was wrong`;
+    lastPastId !== undefined &&
+    (await wasTakenAfterFutureDatedSnapshots(pastIds, ids.slice(firstInFuture), readDated));
+  const clockWarning = `snapshot ${lastId} is dated in the future, so a clock was wrong`;
   return isLater
-    ? { id: last, doubt: `${clockWarning}: the latest snapshot is ${last}, which came after it` }
-    : { id: top, doubt: `${clockWarning}: it is still the latest snapshot` };
+    ? { id: lastPastId, doubt: `${clockWarning}: the latest snapshot is ${lastPastId}, which came after it` }
+    : { id: lastId, doubt: `${clockWarning}: it is still the latest snapshot` };
 }
 
 /** Returns the index of the first future-dated id, or `ids.length` if there is none. */
 async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<Date>): Promise<number> {
-  const firstIndexAfter = (time: number): number => {
-    const at = ids.findIndex((id) => timeOfId(id).getTime() > time + MAX_SKEW_MS);
-    return at === -1 ? ids.length : at;
+  const findFirstIndexAfter = (time: number): number => {
+    const index = ids.findIndex((id) => parseIdTime(id).getTime() > time + MAX_SKEW_MS);
+    return index === -1 ? ids.length : index;
   };
-  const byLocalClock = firstIndexAfter(Date.now());
-  return byLocalClock === ids.length ? byLocalClock : firstIndexAfter((await now()).getTime());
+  const indexByLocalClock = findFirstIndexAfter(Date.now());
+  return indexByLocalClock === ids.length ? indexByLocalClock : findFirstIndexAfter((await now()).getTime());
 }
 
 /** Handles a snapshot that was dated ahead, but whose timestamp is in the past by now. */
@@ -109,12 +110,12 @@ async function chooseLatestPastDatedSnapshot(
   ids: readonly string[],
   readDated: LatestInput['read'],
 ): Promise<Latest> {
-  const [before, id] = ids.length > 1 ? [ids.at(-2)!, ids.at(-1)!] : [undefined, ids[0]!];
-  if (before === undefined) return { id };
-  const newest = await readDated(id);
-  if (newest?.etcd.clusterId === undefined || newest.copiedFrom !== undefined) return { id };
-  if (newest.parent === before) return { id };
-  const previousSnapshot = await readDated(before);
+  const [previousId, id] = ids.length > 1 ? [ids.at(-2)!, ids.at(-1)!] : [undefined, ids[0]!];
+  if (previousId === undefined) return { id };
+  const newestSnapshot = await readDated(id);
+  if (newestSnapshot?.etcd.clusterId === undefined || newestSnapshot.copiedFrom !== undefined) return { id };
+  if (newestSnapshot.parent === previousId) return { id };
+  const previousSnapshot = await readDated(previousId);
   if (
     previousSnapshot?.parent === id &&
     previousSnapshot.source === 'cluster' &&
@@ -122,37 +123,37 @@ async function chooseLatestPastDatedSnapshot(
   ) {
     // A slow backup may choose its parent after a later backup has finished. Within a timeline, the revision shows that.
     const isSameTimeline =
-      isSameEtcdCluster(previousSnapshot, newest) &&
+      isSameEtcdCluster(previousSnapshot, newestSnapshot) &&
       previousSnapshot.etcd.timeline !== undefined &&
-      previousSnapshot.etcd.timeline === newest.etcd.timeline;
-    if (isSameTimeline && previousSnapshot.revision < newest.revision) return { id };
+      previousSnapshot.etcd.timeline === newestSnapshot.etcd.timeline;
+    if (isSameTimeline && previousSnapshot.revision < newestSnapshot.revision) return { id };
     return {
-      id: before,
-      doubt: `${id} has a later time, but was taken first: the latest snapshot is ${before}`,
+      id: previousId,
+      doubt: `${id} has a later time, but was taken first: the latest snapshot is ${previousId}`,
     };
   }
-  if (previousSnapshot !== undefined && areUncomparedBackups(previousSnapshot, newest)) {
-    const uncompared = `the first two backups overlapped, so ${id} was not compared with ${before}`;
-    if (!isSameEtcdCluster(previousSnapshot, newest))
-      return { id, doubt: `${uncompared}, which may be from another cluster` };
+  if (previousSnapshot !== undefined && areUncomparedBackups(previousSnapshot, newestSnapshot)) {
+    const overlapReason = `the first two backups overlapped, so ${id} was not compared with ${previousId}`;
+    if (!isSameEtcdCluster(previousSnapshot, newestSnapshot))
+      return { id, doubt: `${overlapReason}, which may be from another cluster` };
     if (
-      (newest.etcd.raftIndex ?? Infinity) < (previousSnapshot.etcd.raftIndex ?? 0) ||
-      newest.revision < previousSnapshot.revision
+      (newestSnapshot.etcd.raftIndex ?? Infinity) < (previousSnapshot.etcd.raftIndex ?? 0) ||
+      newestSnapshot.revision < previousSnapshot.revision
     )
-      return { id, doubt: `${uncompared}, which got further: etcd may have lost its data in between` };
+      return { id, doubt: `${overlapReason}, which got further: etcd may have lost its data in between` };
   }
   // A missing parent is no evidence, because snapshots can be copied individually.
-  if (newest.parent === undefined || !ids.includes(newest.parent)) return { id };
+  if (newestSnapshot.parent === undefined || !ids.includes(newestSnapshot.parent)) return { id };
   const isBehind =
     previousSnapshot !== undefined &&
-    isSameEtcdCluster(previousSnapshot, newest) &&
-    (previousSnapshot.etcd.timeline ?? Infinity) >= (newest.etcd.timeline ?? 0) &&
-    previousSnapshot.revision > newest.revision;
+    isSameEtcdCluster(previousSnapshot, newestSnapshot) &&
+    (previousSnapshot.etcd.timeline ?? Infinity) >= (newestSnapshot.etcd.timeline ?? 0) &&
+    previousSnapshot.revision > newestSnapshot.revision;
   if (!isBehind) return { id };
   const uncertainty =
     `${id} has a later time but an earlier revision, so a clock was probably wrong: ` +
-    `the latest snapshot is ${before}`;
-  return { id: before, doubt: uncertainty };
+    `the latest snapshot is ${previousId}`;
+  return { id: previousId, doubt: uncertainty };
 }
 
 /** Whether a snapshot with a past timestamp was taken from the cluster after the future-dated ones. */
@@ -161,8 +162,8 @@ async function wasTakenAfterFutureDatedSnapshots(
   future: readonly string[],
   readDated: LatestInput['read'],
 ): Promise<boolean> {
-  const first = await readDated(future[0]!);
-  const parent = first?.copiedFrom === undefined ? first?.parent : undefined;
+  const firstSnapshot = await readDated(future[0]!);
+  const parent = firstSnapshot?.copiedFrom === undefined ? firstSnapshot?.parent : undefined;
   const parentIndex = parent === undefined ? -1 : past.indexOf(parent);
   // The parent and all snapshots before it existed before the clock went wrong, so they are older.
   const candidates = past
@@ -173,9 +174,11 @@ async function wasTakenAfterFutureDatedSnapshots(
     const candidate = await readDated(id);
     if (candidate?.source !== 'cluster') continue;
     if (parentIndex !== -1) return true;
-    const newest = future.length === 1 ? first : await readDated(future.at(-1)!);
+    const newestSnapshot = future.length === 1 ? firstSnapshot : await readDated(future.at(-1)!);
     return (
-      newest !== undefined && isSameEtcdCluster(candidate, newest) && candidate.revision >= newest.revision
+      newestSnapshot !== undefined &&
+      isSameEtcdCluster(candidate, newestSnapshot) &&
+      candidate.revision >= newestSnapshot.revision
     );
   }
   return false;
@@ -202,14 +205,20 @@ export function sortByCreation<S extends Pick<SnapshotSummary, 'id' | 'revision'
   snapshots: readonly S[],
   latest: string | undefined,
 ): readonly S[] {
-  const misdated = latest === undefined ? [] : snapshots.filter(({ id }) => id > latest);
-  const [first] = misdated;
-  if (first === undefined) return snapshots;
-  const earlierSnapshots = snapshots.slice(0, -misdated.length);
-  const parent = earlierSnapshots.findIndex(({ id }) => id === first.parent);
-  const place =
-    parent === -1 ? earlierSnapshots.findLastIndex(({ revision }) => revision <= first.revision) : parent;
+  const misdatedSnapshots = latest === undefined ? [] : snapshots.filter(({ id }) => id > latest);
+  const [firstMisdated] = misdatedSnapshots;
+  if (firstMisdated === undefined) return snapshots;
+  const earlierSnapshots = snapshots.slice(0, -misdatedSnapshots.length);
+  const parent = earlierSnapshots.findIndex(({ id }) => id === firstMisdated.parent);
+  const precedingIndex =
+    parent === -1
+      ? earlierSnapshots.findLastIndex(({ revision }) => revision <= firstMisdated.revision)
+      : parent;
   // The latest snapshot stays last, whatever its revision.
-  const at = Math.min(place + 1, earlierSnapshots.length - 1);
-  return [...earlierSnapshots.slice(0, at), ...misdated, ...earlierSnapshots.slice(at)];
+  const insertionIndex = Math.min(precedingIndex + 1, earlierSnapshots.length - 1);
+  return [
+    ...earlierSnapshots.slice(0, insertionIndex),
+    ...misdatedSnapshots,
+    ...earlierSnapshots.slice(insertionIndex),
+  ];
 }

@@ -57,6 +57,6 @@ export async function isSnapshotDamaged(
   corrupt: ReadonlySet<string>,
   id: string,
 ): Promise<boolean> {
-  const missing = await ignoreObjectError(listMissingObjects(cluster, listing, id, corrupt));
-  return missing === undefined || !(await hasOlderVersions(cluster, missing));
+  const missingObjects = await ignoreObjectError(listMissingObjects(cluster, listing, id, corrupt));
+  return missingObjects === undefined || !(await hasOlderVersions(cluster, missingObjects));
 }

@@ -85,36 +85,36 @@ export async function listSnapshots(
   knownListing?: ClusterListing,
 ): Promise<SnapshotList> {
   const snapshots: ListedSnapshot[] = [];
-  const unreadable: UnreadableSnapshot[] = [];
+  const unreadableSnapshots: UnreadableSnapshot[] = [];
   for (const cluster of clusters) {
     const listing = knownListing ?? (await listClusterObjects(cluster));
-    const forgotten = await readForgottenIds(cluster, listing);
-    const ids = listing.snapshots.filter((id) => forgotten.has(id) === (selection === 'forgotten'));
-    const pinned = await readMarkers(cluster, 'pinned', listing.markers.pinned);
-    const incomplete = await readIncompleteIds(cluster, listing.markers);
+    const forgottenIds = await readForgottenIds(cluster, listing);
+    const ids = listing.snapshots.filter((id) => forgottenIds.has(id) === (selection === 'forgotten'));
+    const pinMarkers = await readMarkers(cluster, 'pinned', listing.markers.pinned);
+    const incompleteIds = await readIncompleteIds(cluster, listing.markers);
     await withSummaryCache(cluster, listing, (loadSummary) =>
       forEachConcurrently(ids, { atOnce: READ_CONCURRENCY }, async (id) => {
         try {
           const { summary, epoch } = await loadSummary(id);
           const lateArrival = detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id));
-          const marker = pinned.get(id);
+          const marker = pinMarkers.get(id);
           snapshots.push({
             cluster,
             summary,
             ...(lateArrival !== undefined && { late: lateArrival }),
             isPinned: marker !== undefined && isPinned(marker),
-            isIncomplete: incomplete.has(id),
+            isIncomplete: incompleteIds.has(id),
           });
         } catch (error) {
           if (!isObjectError(error)) throw error;
-          unreadable.push({ cluster, id, error });
+          unreadableSnapshots.push({ cluster, id, error });
         }
       }),
     );
   }
-  unreadable.sort((a, b) => (a.id < b.id ? -1 : 1));
+  unreadableSnapshots.sort((a, b) => (a.id < b.id ? -1 : 1));
   snapshots.sort((a, b) => (a.summary.id < b.summary.id ? -1 : 1));
-  return { snapshots, unreadable };
+  return { snapshots, unreadable: unreadableSnapshots };
 }
 
 /** Returns the ids of the existing snapshots that have a validly signed `forgotten` marker. */
@@ -161,15 +161,21 @@ export async function findLatestSnapshot(
     const content = isSuspect ? await loadContent(id) : undefined;
     return content && detectLateArrival(ring, content.record.epoch, id, arrivedAt);
   };
-  const timely = await dropLateSnapshots(ids, checkLateArrival);
-  const latest = await chooseLatestSnapshot({
-    ids: timely.ids,
+  const timelySnapshots = await dropLateSnapshots(ids, checkLateArrival);
+  const latestSnapshot = await chooseLatestSnapshot({
+    ids: timelySnapshots.ids,
     read: async (id) =>
-      timely.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined,
+      timelySnapshots.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined,
     // Some backends need write permission to read their clock, so fall back to the local clock.
     now: () => cluster.store.storage.now().catch(() => new Date()),
   });
-  return latest && { ...latest, doubt: latest.doubt ?? timely.doubt, content: contents.get(latest.id) };
+  return (
+    latestSnapshot && {
+      ...latestSnapshot,
+      doubt: latestSnapshot.doubt ?? timelySnapshots.doubt,
+      content: contents.get(latestSnapshot.id),
+    }
+  );
 }
 
 interface FoundSnapshot extends LatestOfCluster {
@@ -282,15 +288,15 @@ export async function findSnapshot(
     const listing = await listClusterObjects(cluster);
     listings.set(cluster.id, listing);
     // A forgotten snapshot can still be used by id until it is pruned.
-    const forgotten = reference === 'latest' ? await readForgottenIds(cluster, listing) : new Set();
-    for (const id of listing.snapshots) if (!forgotten.has(id)) candidates.push({ cluster, id });
+    const forgottenIds = reference === 'latest' ? await readForgottenIds(cluster, listing) : new Set();
+    for (const id of listing.snapshots) if (!forgottenIds.has(id)) candidates.push({ cluster, id });
   }
-  const deleted = await findDeletedSnapshot(store, clusters, reference, candidates);
-  if (deleted !== undefined) return deleted;
-  const where =
+  const deletedSnapshot = await findDeletedSnapshot(store, clusters, reference, candidates);
+  if (deletedSnapshot !== undefined) return deletedSnapshot;
+  const locationPhrase =
     clusterName === undefined ? `the store ${store.storage.url}` : `cluster ${JSON.stringify(clusterName)}`;
   if (candidates.length === 0) {
-    throw new KlosetStoreError('snapshot.none', `there is no snapshot in ${where}`, {
+    throw new KlosetStoreError('snapshot.none', `there is no snapshot in ${locationPhrase}`, {
       advice: 'Run `etcd-kloset snapshots` to list all snapshots. Cluster names are case-sensitive.',
     });
   }
@@ -299,20 +305,21 @@ export async function findSnapshot(
     if (holders.size > 1) {
       throw new KlosetStoreError(
         'snapshot.ambiguous',
-        `${where} holds snapshots of ${holders.size} clusters, so "latest" is ambiguous`,
+        `${locationPhrase} holds snapshots of ${holders.size} clusters, so "latest" is ambiguous`,
         {
           advice: `Name the cluster with --cluster: ${await readClusterNamesAsText(store, ring, holders)}.`,
         },
       );
     }
     const { cluster } = candidates[0]!;
-    const latest = await findLatestComplete(
+    const latestSnapshot = await findLatestComplete(
       cluster,
       candidates.map(({ id }) => id),
       listings.get(cluster.id)!,
     );
-    if (latest !== undefined) return { ...latest, cluster, markers: listings.get(cluster.id)?.markers };
-    throw new KlosetStoreError('snapshot.none', `no snapshot in ${where} can be used as "latest"`, {
+    if (latestSnapshot !== undefined)
+      return { ...latestSnapshot, cluster, markers: listings.get(cluster.id)?.markers };
+    throw new KlosetStoreError('snapshot.none', `no snapshot in ${locationPhrase} can be used as "latest"`, {
       advice:
         'The existing snapshots were imported from damaged files or have permanently lost data. Specify one by its id.',
     });
@@ -325,7 +332,7 @@ export async function findSnapshot(
   if (matches.length === 0) {
     throw new KlosetStoreError(
       'snapshot.not-found',
-      `no snapshot in ${where} has an id that begins with ${JSON.stringify(reference)}`,
+      `no snapshot in ${locationPhrase} has an id that begins with ${JSON.stringify(reference)}`,
       {
         advice: 'See `etcd-kloset snapshots` for the ids.',
       },
@@ -355,10 +362,10 @@ export async function findLatestIntact(
   cluster: Cluster,
   listing: ClusterListing,
 ): Promise<LatestOfCluster | undefined> {
-  const forgotten = await readForgottenIds(cluster, listing);
+  const forgottenIds = await readForgottenIds(cluster, listing);
   return findLatestComplete(
     cluster,
-    listing.snapshots.filter((id) => !forgotten.has(id)),
+    listing.snapshots.filter((id) => !forgottenIds.has(id)),
     listing,
   );
 }
@@ -372,17 +379,20 @@ async function findLatestComplete(
   let remainingIds = ids;
   let skippedReason: string | undefined;
   for (;;) {
-    const latest = await findLatestSnapshot(cluster, remainingIds, arrivals);
+    const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, arrivals);
     const loss =
-      latest !== undefined && markers.incomplete.includes(latest.id)
-        ? (await resolveSnapshot({ ...latest, cluster, markers }, true)).loss
+      latestSnapshot !== undefined && markers.incomplete.includes(latestSnapshot.id)
+        ? (await resolveSnapshot({ ...latestSnapshot, cluster, markers }, true)).loss
         : undefined;
-    if (latest === undefined || loss === undefined) {
-      if (latest === undefined || skippedReason === undefined) return latest;
-      return { ...latest, doubt: `${skippedReason}: the latest complete snapshot is ${latest.id}` };
+    if (latestSnapshot === undefined || loss === undefined) {
+      if (latestSnapshot === undefined || skippedReason === undefined) return latestSnapshot;
+      return {
+        ...latestSnapshot,
+        doubt: `${skippedReason}: the latest complete snapshot is ${latestSnapshot.id}`,
+      };
     }
-    skippedReason ??= `snapshot ${latest.id} has permanently lost ${describeLoss(loss)}`;
-    remainingIds = remainingIds.filter((id) => id !== latest.id);
+    skippedReason ??= `snapshot ${latestSnapshot.id} has permanently lost ${describeLoss(loss)}`;
+    remainingIds = remainingIds.filter((id) => id !== latestSnapshot.id);
   }
 }
 

@@ -38,27 +38,27 @@ export async function withSummaryCache<T>(
 ): Promise<T> {
   const { store, ring, id: folder } = cluster;
   const packName = summariesCacheName(folder);
-  const before = decryptCacheFile(cluster, await store.cache?.get(packName, MAX_CACHE_FILE_BYTES));
+  const cachedSummaries = decryptCacheFile(cluster, await store.cache?.get(packName, MAX_CACHE_FILE_BYTES));
   const seenSummaries = new Map<string, CachedSummary>();
   let newCount = 0;
-  const indexed = await store.memo?.readIndexedSummaries?.(
+  const indexedSummaries = await store.memo?.readIndexedSummaries?.(
     cluster,
-    [...arrivals.keys()].filter((id) => !before.has(id)).sort(),
+    [...arrivals.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
   );
   const loadSummary: ReadSummary = async (id) => {
     const name = snapshotName(folder, id);
-    const modified = arrivals.get(id)?.getTime() ?? 0;
-    const packed = before.get(id);
-    if (packed?.modified === modified) {
-      seenSummaries.set(id, packed);
-      return packed;
+    const modifiedAt = arrivals.get(id)?.getTime() ?? 0;
+    const cachedSummary = cachedSummaries.get(id);
+    if (cachedSummary?.modified === modifiedAt) {
+      seenSummaries.set(id, cachedSummary);
+      return cachedSummary;
     }
-    if (indexed?.has(id) === true) return indexed.get(id)!;
-    const cacheEntry = await readOnce(store, `summary ${name} ${modified}`, () =>
+    if (indexedSummaries?.has(id) === true) return indexedSummaries.get(id)!;
+    const cacheEntry = await readOnce(store, `summary ${name} ${modifiedAt}`, () =>
       readObject(store, name, RECORD_BYTES, (bytes) => {
         const record = parseSnapshotRecord(bytes, name);
         const summary = decryptSummary(ring, folder, id, record, name);
-        return { id, modified, epoch: record.epoch, summary };
+        return { id, modified: modifiedAt, epoch: record.epoch, summary };
       }),
     );
     newCount++;
@@ -68,7 +68,7 @@ export async function withSummaryCache<T>(
   const result = await work(loadSummary);
   if (newCount > 0) {
     const plaintext = Buffer.from(JSON.stringify([...seenSummaries.values()]));
-    await store.cache?.put(packName, encryptMetadata(encryptionParams(cluster), compress(plaintext)));
+    await store.cache?.put(packName, encryptMetadata(buildEncryptionParams(cluster), compress(plaintext)));
   }
   return result;
 }
@@ -79,16 +79,16 @@ export async function withSummaryCache<T>(
 function decryptCacheFile(cluster: Cluster, ciphertext: Buffer | undefined): Map<string, CachedSummary> {
   if (ciphertext === undefined) return new Map();
   try {
-    const compressed = decryptMetadata(encryptionParams(cluster), ciphertext);
-    const plaintext = zstdDecompressSync(compressed, { maxOutputLength: MAX_CACHE_FILE_BYTES });
-    const packed = JSON.parse(plaintext.toString()) as readonly CachedSummary[];
-    return new Map(packed.map((each) => [each.id, each]));
+    const compressedBytes = decryptMetadata(buildEncryptionParams(cluster), ciphertext);
+    const plaintext = zstdDecompressSync(compressedBytes, { maxOutputLength: MAX_CACHE_FILE_BYTES });
+    const cachedSummaries = JSON.parse(plaintext.toString()) as readonly CachedSummary[];
+    return new Map(cachedSummaries.map((each) => [each.id, each]));
   } catch {
     return new Map();
   }
 }
 
-function encryptionParams({ ring, id: cluster }: Cluster): MetadataKeyAndContext {
+function buildEncryptionParams({ ring, id: cluster }: Cluster): MetadataKeyAndContext {
   fields ??= JSON.stringify(z.toJSONSchema(summarySchema));
   const { store, epoch } = ring;
   const context = { format: FORMAT_VERSION, store, cluster, kind: 'summaries', id: fields, epoch };

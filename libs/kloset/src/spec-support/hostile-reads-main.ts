@@ -11,7 +11,7 @@ import { type ObjectInfo, openStorage, type Storage } from '@etcd-kloset/storage
 import { checkStore } from '../check/check-store.ts';
 import { type CheckResult } from '../check/check-types.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { ownerRing } from '../keys/master-bundle.ts';
+import { createOwnerRing } from '../keys/master-bundle.ts';
 import {
   type Cluster,
   clusterById,
@@ -46,7 +46,9 @@ const READS: Readonly<Record<string, (store: Store, ring: KeyRing) => Promise<un
   },
   check: async (store) => problemKinds(await checkStore(store)),
   async checkData(store) {
-    const ring = ownerRing(await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] }));
+    const ring = createOwnerRing(
+      await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] }),
+    );
     return problemKinds(await checkStore(store, { ring, readData: true }));
   },
 };

@@ -1,6 +1,6 @@
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { type ChunkUse } from '../rows/live-rows.ts';
-import { chunksToRewrite, DEFAULT_REWRITE } from '../rows/choose-chunks-to-rewrite.ts';
+import { chooseChunksToRewrite, DEFAULT_REWRITE } from '../rows/choose-chunks-to-rewrite.ts';
 
 export const MEBIBYTE = 1024 * 1024;
 export const POLICY = { ...DEFAULT_REWRITE, chunkBytes: 8 * MEBIBYTE, chunkRows: 8192 };
@@ -41,7 +41,7 @@ interface SimulationResult {
 }
 
 /**
- * Simulates hourly backups of a changing database, with `chunksToRewrite` as the policy.
+ * Simulates hourly backups of a changing database, with `chooseChunksToRewrite` as the policy.
  *
  * @param youngHours the minimum storage duration of a chunk
  */
@@ -66,7 +66,7 @@ export function simulateHourlyBackups(
     });
     const freshBytes = sumCohorts(fresh).bytes;
     const isYoung = (at: string): boolean => hour - held[Number(at)]!.written < youngHours;
-    const rewrite = chunksToRewrite(uses.map(toChunkUse), freshBytes, POLICY, isYoung);
+    const rewrite = chooseChunksToRewrite(uses.map(toChunkUse), freshBytes, POLICY, isYoung);
     const again = uses.filter((_, i) => rewrite[i]);
     const againBytes = again.reduce((sum, { bytes }) => sum + bytes, 0);
     newBytes += freshBytes;

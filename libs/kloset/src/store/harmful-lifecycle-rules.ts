@@ -70,14 +70,14 @@ export async function findHarmfulRules(
  */
 export async function requireHarmlessRules(storage: Storage, signal?: AbortSignal): Promise<string[]> {
   const rules = (await findHarmfulRules(storage, signal)) ?? [];
-  const fatal = rules.find(({ isFatal }) => isFatal);
-  if (fatal === undefined) return rules.map(({ message }) => message);
+  const fatalRule = rules.find(({ isFatal }) => isFatal);
+  if (fatalRule === undefined) return rules.map(({ message }) => message);
   throw new KlosetStoreError(
     'store.endangered',
-    `A store in ${storage.url} would not be safe. ${fatal.message}`,
+    `A store in ${storage.url} would not be safe. ${fatalRule.message}`,
     {
       advice: 'Change the rule, or use a bucket or prefix that it does not apply to.',
-      context: { rule: fatal.rule },
+      context: { rule: fatalRule.rule },
     },
   );
 }
@@ -96,20 +96,20 @@ function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): Harmf
   const affectedText = [...affectedObjects].join(', ');
   // In the access tiers of INTELLIGENT_TIERING, each read restarts the period.
   const unreadSuffix = storageClass?.endsWith('_ACCESS') === true ? ' without being read' : '';
-  const when = afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${unreadSuffix}`;
+  const timePhrase = afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${unreadSuffix}`;
   const ruleName = `The lifecycle rule ${JSON.stringify(id)} of the bucket`;
   if (does === 'delete') {
-    const message = `${ruleName} deletes ${affectedText} ${when}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
+    const message = `${ruleName} deletes ${affectedText} ${timePhrase}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
     return [{ rule: id, does, afterDays, message, isFatal: true }];
   }
   if (rule.mayFreeze === true) {
-    const message = `${ruleName} moves ${affectedText} to ${storageClass!} ${when}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
+    const message = `${ruleName} moves ${affectedText} to ${storageClass!} ${timePhrase}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
     return [{ rule: id, does: 'freeze', afterDays, message, isFatal: false }];
   }
   const onlyChunks = affectedObjects.size === 1 && affectedObjects.has('chunks');
   const message = onlyChunks
-    ? `${ruleName} moves chunks to ${storageClass!} ${when}. Restoring any snapshot, even the newest, then requires a thaw first.`
-    : `${ruleName} moves ${affectedText} to ${storageClass!} ${when}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
+    ? `${ruleName} moves chunks to ${storageClass!} ${timePhrase}. Restoring any snapshot, even the newest, then requires a thaw first.`
+    : `${ruleName} moves ${affectedText} to ${storageClass!} ${timePhrase}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
   return [{ rule: id, does: 'freeze', afterDays, message, isFatal: !onlyChunks || afterDays < EARLY_DAYS }];
 }
 

@@ -59,9 +59,9 @@ export class ReadMemo {
 export function readOnce<T>({ memo }: Pick<Store, 'memo'>, key: string, read: () => Promise<T>): Promise<T> {
   if (memo === undefined) return read();
   if (!memo.results.has(key)) {
-    const reading = read();
-    memo.results.set(key, reading);
-    reading.catch(() => memo.results.delete(key));
+    const readPromise = read();
+    memo.results.set(key, readPromise);
+    readPromise.catch(() => memo.results.delete(key));
   }
   return memo.results.get(key) as Promise<T>;
 }

@@ -14,7 +14,7 @@ import {
   STORE_FILE,
   tableName,
 } from '../format/object-names.ts';
-import { ownerRing } from '../keys/master-bundle.ts';
+import { createOwnerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { type Cluster, readChunk, readSnapshot, readSummary, readTable } from '../cluster/cluster-folder.ts';
@@ -247,7 +247,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const onRecovered = (found: RecoveredObject): void => void recovered.push(found);
     const store = await openStore(test.storage, { onRecovered });
     const bundle = await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] });
-    const found = await findSnapshot(store, ownerRing(bundle), parts.summary.id, 'prod');
+    const found = await findSnapshot(store, createOwnerRing(bundle), parts.summary.id, 'prod');
     expect((await readSnapshot(found.cluster, found.id)).summary.id).toBe(parts.summary.id);
     await readChunk(found.cluster, need('chunk'));
     expect(recovered.every(({ was }) => was === 'deleted')).toBe(true);

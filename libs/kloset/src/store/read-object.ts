@@ -61,7 +61,7 @@ async function readWithinSizeLimit<T>(
   bounds: { readonly limit: number; readonly most: number; readonly signal: AbortSignal | undefined },
   verify: Verify<T>,
 ): Promise<T | typeof EXCEEDS_LIMIT> {
-  const { limit, most, signal } = bounds;
+  const { limit, most: maxSize, signal } = bounds;
   const cachedValue = await readFromCache(store, name, limit, verify);
   if (cachedValue !== undefined) return cachedValue.result;
   try {
@@ -70,13 +70,13 @@ async function readWithinSizeLimit<T>(
     await store.cache?.put(name, bytes);
     return result;
   } catch (error) {
-    if (limit < most && isTooLarge(error)) return EXCEEDS_LIMIT;
+    if (limit < maxSize && isTooLarge(error)) return EXCEEDS_LIMIT;
     // Also try older versions if the storage refuses the read. An attacker can overwrite an object with an
     // unreadable one, using a cold storage class or their own encryption key.
     if (store.onRecovered === undefined || !isObjectError(error)) throw error;
     // An older version may be of any allowed size, so first reserve memory for the maximum.
-    if (limit < most) return EXCEEDS_LIMIT;
-    const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes: most, signal });
+    if (limit < maxSize) return EXCEEDS_LIMIT;
+    const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes: maxSize, signal });
     if (intactVersion === undefined) throw error;
     if (!('result' in intactVersion)) throw addColdVersionHint(error, intactVersion);
     const { version, modified, result } = intactVersion;
@@ -241,11 +241,11 @@ export function describeColdVersion({ version, modified }: FrozenVersion): strin
 /** Returns the oldest versions first and then the newest, without the current one. */
 function selectVersionsToTry(newestFirst: readonly ObjectVersion[], maxBytes: number): ObjectVersion[] {
   const olderVersions = newestFirst.filter(({ isCurrent, size }) => !isCurrent && size <= maxBytes);
-  const oldest = olderVersions.slice(-TRIED_FROM_EACH_END).reverse();
+  const oldestVersions = olderVersions.slice(-TRIED_FROM_EACH_END).reverse();
   return [
-    ...oldest,
+    ...oldestVersions,
     ...olderVersions
-      .slice(0, Math.max(0, olderVersions.length - oldest.length))
+      .slice(0, Math.max(0, olderVersions.length - oldestVersions.length))
       .slice(0, TRIED_FROM_EACH_END),
   ];
 }

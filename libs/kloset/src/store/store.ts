@@ -70,7 +70,7 @@ const DEFAULT_TIMINGS: DeletionTimings = {
   settledMs: 5 * 60_000,
 };
 
-export function deletionTimings({ pace }: Pick<Store, 'pace'>): DeletionTimings {
+export function getDeletionTimings({ pace }: Pick<Store, 'pace'>): DeletionTimings {
   return pace ?? DEFAULT_TIMINGS;
 }
 

@@ -3,7 +3,7 @@ import { listHeaderIndexes, listSegmentObjects } from '../change-log/list-change
 import { readHeadersByObject } from '../change-log/segment-headers.ts';
 import { type StoredSegment } from '../change-log/segment.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { changeLogObjectName, timeOfId } from '../format/object-names.ts';
+import { changeLogObjectName, parseIdTime } from '../format/object-names.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -15,7 +15,7 @@ export async function forgeIndexes(
   for (const { id } of await listHeaderIndexes(cluster, 0))
     await cluster.store.storage.delete(changeLogObjectName(cluster.id, id));
   const all = await readHeadersByObject(cluster, await listSegmentObjects(cluster), [], undefined);
-  for (const [day, found] of Map.groupBy(all, ({ object }) => Math.floor(+timeOfId(object.id) / DAY_MS))) {
+  for (const [day, found] of Map.groupBy(all, ({ object }) => Math.floor(+parseIdTime(object.id) / DAY_MS))) {
     const entries = found.map(({ object, epoch, headers }) =>
       toIndexEntry(object, epoch, headers.flatMap(change)),
     );

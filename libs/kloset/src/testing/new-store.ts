@@ -1,6 +1,6 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { createStore } from '../open/open-store.ts';
-import { createMasterBundle, type MasterBundle, ownerRing } from '../keys/master-bundle.ts';
+import { createMasterBundle, type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { KEY_FOLDER, keyFileName, encryptMasterKeys } from '../keys/key-file.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Store } from '../store/store.ts';
@@ -24,5 +24,9 @@ export async function newStore(
   const bundle = createMasterBundle();
   const bytes = await encryptMasterKeys(bundle, owner);
   const keyFile = { name: KEY_FOLDER + keyFileName('owner', bytes), bytes };
-  return { store: await createStore(storage, bundle.store, [keyFile]), bundle, ring: ownerRing(bundle) };
+  return {
+    store: await createStore(storage, bundle.store, [keyFile]),
+    bundle,
+    ring: createOwnerRing(bundle),
+  };
 }

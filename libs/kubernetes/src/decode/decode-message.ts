@@ -40,7 +40,7 @@ export class MessageDecoder {
     for (const field of fields) {
       if (field.isGone) continue;
       const decodedValue = values[field.at];
-      const value = decodedValue === undefined ? this.#absentFieldValue(field) : decodedValue;
+      const value = decodedValue === undefined ? this.#getAbsentFieldValue(field) : decodedValue;
       if (field.isInline) Object.assign(object, value);
       else if (value !== undefined && !isOmitted(field, value)) object[field.name] = value;
     }
@@ -51,12 +51,12 @@ export class MessageDecoder {
    * Returns the value that Go gives an absent field: null if the field is nullable, and otherwise the zero
    * value of its type.
    */
-  #absentFieldValue(field: Field): Json | undefined {
+  #getAbsentFieldValue(field: Field): Json | undefined {
     // Go encodes every struct that it knows, even an empty one. An absent struct was therefore added in a
     // later release, and is omitted.
     if (field.of.length > 1 && !field.isInline && !field.isAlways) return undefined;
     if (!field.isPointer && !isCollection(field) && field.of !== 'y' && !isWrapperType(field))
-      return this.#zeroValue(field.of);
+      return this.#getZeroValue(field.of);
     return field.isAlways ? null : undefined;
   }
 
@@ -86,11 +86,11 @@ export class MessageDecoder {
       else if (tag >>> 3 === 2) value = this.#decodeValue(wire, typeName);
       else wire.skip(tag & 7);
     }
-    setField(map, key, value === undefined ? this.#zeroValue(typeName) : value);
+    setField(map, key, value === undefined ? this.#getZeroValue(typeName) : value);
   }
 
   /** Returns Go's zero value for a type. */
-  #zeroValue(typeName: string): Json {
+  #getZeroValue(typeName: string): Json {
     if (typeName === 'y') return '';
     return typeName in ZERO
       ? ZERO[typeName]!
@@ -124,15 +124,15 @@ export class MessageDecoder {
    * times.
    */
   #decodeCustomJsonType(wire: WireReader, typeName: string): Json {
-    let first: number | bigint = 0;
-    let second: number | bigint = 0;
+    let firstField: number | bigint = 0;
+    let secondField: number | bigint = 0;
     let text = '';
     let bytes: Uint8Array | undefined;
     const isEmpty = wire.length === 0;
     while (wire.at < wire.length) {
       const tag = Number(wire.readInteger());
-      if (tag === 0x08) first = wire.readInteger();
-      else if (tag === 0x10) second = wire.readInteger();
+      if (tag === 0x08) firstField = wire.readInteger();
+      else if (tag === 0x10) secondField = wire.readInteger();
       else if (tag === 0x0a && typeName === 'r') bytes = wire.readBytes();
       else if ((tag === 0x0a && typeName === 'q') || (tag === 0x1a && typeName === 'o'))
         text = wire.readString();
@@ -142,11 +142,13 @@ export class MessageDecoder {
       case 'q':
         return text === '' ? '0' : text;
       case 'o':
-        return first === 0 ? second : text;
+        return firstField === 0 ? secondField : text;
       case 'r':
         return bytes === undefined ? null : this.#decodeRawExtension(bytes);
       default:
-        return isEmpty ? null : formatGoTime(Number(first), typeName === 'u' ? Number(second) : undefined);
+        return isEmpty
+          ? null
+          : formatGoTime(Number(firstField), typeName === 'u' ? Number(secondField) : undefined);
     }
   }
 

@@ -36,10 +36,10 @@ const ENCRYPTED = Buffer.from('k8s:enc:');
  */
 export function decodeObject(value: Uint8Array): KubernetesObject | undefined {
   if (value[0] === BRACE) return decodeJsonObject(value);
-  const unknown = parseEnvelope(value);
-  const type = unknown === undefined ? undefined : findMessageTypeName(unknown.apiVersion, unknown.kind);
-  if (unknown === undefined || type === undefined) return undefined;
-  const { apiVersion, kind, raw } = unknown;
+  const envelope = parseEnvelope(value);
+  const type = envelope === undefined ? undefined : findMessageTypeName(envelope.apiVersion, envelope.kind);
+  if (envelope === undefined || type === undefined) return undefined;
+  const { apiVersion, kind, raw } = envelope;
   const decoder = new MessageDecoder();
   const fields = undefinedIfMalformed(() => decoder.decode(new WireReader(raw), type));
   if (fields === undefined) return undefined;
@@ -123,10 +123,10 @@ function convertCrdToV1(object: JsonObject): JsonObject {
     additionalPrinterColumns,
     selectableFields,
     conversion,
-    ...rest
+    ...otherFields
   } = spec;
   // In v1beta1, settings that all versions share appear only once.
-  const shared = withoutUndefined({
+  const sharedFields = withoutUndefined({
     schema: validation,
     subresources,
     additionalPrinterColumns,
@@ -139,10 +139,10 @@ function convertCrdToV1(object: JsonObject): JsonObject {
     ...object,
     apiVersion: 'apiextensions.k8s.io/v1',
     spec: withoutUndefined({
-      ...rest,
-      versions: versions.map((each) => convertCrdVersionToV1({ ...each, ...shared })),
+      ...otherFields,
+      versions: versions.map((each) => convertCrdVersionToV1({ ...each, ...sharedFields })),
       conversion: isObject(conversion) ? convertCrdConversionToV1(conversion) : conversion,
-      preserveUnknownFields: rest['preserveUnknownFields'] === true ? true : undefined,
+      preserveUnknownFields: otherFields['preserveUnknownFields'] === true ? true : undefined,
     }),
   };
 }
@@ -159,10 +159,10 @@ function convertCrdVersionToV1(version: JsonObject): JsonObject {
 }
 
 function convertCrdConversionToV1(conversion: JsonObject): JsonObject {
-  const { webhookClientConfig, conversionReviewVersions, ...rest } = conversion;
-  if (getAtPath(conversion, 'strategy') !== 'Webhook') return rest;
+  const { webhookClientConfig, conversionReviewVersions, ...otherFields } = conversion;
+  if (getAtPath(conversion, 'strategy') !== 'Webhook') return otherFields;
   return {
-    ...rest,
+    ...otherFields,
     webhook: withoutUndefined({ clientConfig: webhookClientConfig, conversionReviewVersions }),
   };
 }

@@ -68,12 +68,12 @@ export function getMessageType(name: string): MessageType {
   if (cachedType !== undefined) return cachedType;
   const line = findTableLine(name)!;
   const packageName = name.slice(0, name.lastIndexOf('.'));
-  const byNumber = new Map<number, Field>();
+  const fieldsByNumber = new Map<number, Field>();
   const fields =
-    line === '' ? [] : line.split(' ').map((text, at) => parseField(text, at, packageName, byNumber));
+    line === '' ? [] : line.split(' ').map((text, at) => parseField(text, at, packageName, fieldsByNumber));
   const type = {
     fields,
-    byNumber,
+    byNumber: fieldsByNumber,
     isWrapper: fields.length === 1 && fields[0]!.name === '' && isCollection(fields[0]!),
   };
   types.set(name, type);

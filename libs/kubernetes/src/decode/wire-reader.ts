@@ -14,20 +14,20 @@ export class WireReader {
 
   /** Reads a varint as a signed 64-bit integer, which is how Go encodes all its integers. */
   readInteger(): number | bigint {
-    let low = 0;
+    let lowBits = 0;
     let scale = 1;
     for (let i = 0; i < 7; i++) {
       const byte = this.#readByte();
-      low += (byte & 0x7f) * scale;
-      if (byte < 0x80) return low;
+      lowBits += (byte & 0x7f) * scale;
+      if (byte < 0x80) return lowBits;
       scale *= 128;
     }
-    let high = 0n;
+    let highBits = 0n;
     for (let shift = 0n; shift < 21n; shift += 7n) {
       const byte = this.#readByte();
-      high |= BigInt(byte & 0x7f) << shift;
+      highBits |= BigInt(byte & 0x7f) << shift;
       if (byte >= 0x80) continue;
-      const fullValue = BigInt.asIntN(64, (high << 49n) | BigInt(low));
+      const fullValue = BigInt.asIntN(64, (highBits << 49n) | BigInt(lowBits));
       const number = Number(fullValue);
       return Number.isSafeInteger(number) ? number : fullValue;
     }

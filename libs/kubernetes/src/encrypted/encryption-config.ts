@@ -34,13 +34,13 @@ const TALOS_KEYS = [
  */
 export function parseEncryptionKeys(text: string): readonly EncryptionKey[] {
   const documents = parseYamlDocuments(text);
-  const ofTalos = documents.flatMap((document) =>
+  const talosKeys = documents.flatMap((document) =>
     TALOS_KEYS.flatMap(({ provider, name, field }) => {
       const secret = getAtPath(document, 'cluster', field);
       return secret === undefined ? [] : [parseKey(provider, { name, secret })];
     }),
   );
-  if (ofTalos.length > 0) return ofTalos;
+  if (talosKeys.length > 0) return talosKeys;
   const resources = documents.flatMap((document) => asList(getAtPath(document, 'resources')));
   // The kind is not checked, because it was EncryptionConfig before Kubernetes 1.13.
   if (resources.length === 0)
@@ -77,9 +77,9 @@ function parseYamlDocuments(text: string): readonly Json[] {
     });
   } catch (error) {
     // The cause is dropped because it would quote the file, which is secret.
-    const where = /at line \d+, column \d+/.exec(String(error))?.[0];
+    const locationText = /at line \d+, column \d+/.exec(String(error))?.[0];
     throw invalidConfigError(
-      `The EncryptionConfiguration is not valid YAML${where === undefined ? '' : ` ${where}`}.`,
+      `The EncryptionConfiguration is not valid YAML${locationText === undefined ? '' : ` ${locationText}`}.`,
     );
   }
 }

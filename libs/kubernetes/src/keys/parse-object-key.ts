@@ -22,17 +22,18 @@ let byKeyPath: ReadonlyMap<string, Resource> | undefined;
  */
 export function parseObjectKey(key: string, prefixes: readonly string[]): ObjectKey | undefined {
   let prefix = '';
-  for (const each of prefixes) if (each.length > prefix.length && key.startsWith(each)) prefix = each;
-  const first = readSegment(key, prefix.length);
-  if (prefix === '' || first === '') return undefined;
+  for (const candidatePrefix of prefixes)
+    if (candidatePrefix.length > prefix.length && key.startsWith(candidatePrefix)) prefix = candidatePrefix;
+  const firstSegment = readSegment(key, prefix.length);
+  if (prefix === '' || firstSegment === '') return undefined;
   // The list is reversed so that the first resource with a given path wins.
   byKeyPath ??= new Map(
     listBuiltInResources()
       .toReversed()
       .map((each) => [each.keyPath, each]),
   );
-  const afterFirst = prefix.length + first.length + 1;
-  const resourceOfFirstPart = byKeyPath.get(first);
+  const afterFirst = prefix.length + firstSegment.length + 1;
+  const resourceOfFirstPart = byKeyPath.get(firstSegment);
   if (resourceOfFirstPart !== undefined)
     return buildObjectKey(
       prefix,
@@ -42,15 +43,22 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
       afterFirst,
       resourceOfFirstPart.isNamespaced,
     );
-  const second = readSegment(key, afterFirst);
-  const afterSecond = afterFirst + second.length + 1;
-  const long = byKeyPath.get(`${first}/${second}`);
-  if (long !== undefined)
-    return buildObjectKey(prefix, long.group, long.name, key, afterSecond, long.isNamespaced);
+  const secondSegment = readSegment(key, afterFirst);
+  const afterSecond = afterFirst + secondSegment.length + 1;
+  const twoSegmentResource = byKeyPath.get(`${firstSegment}/${secondSegment}`);
+  if (twoSegmentResource !== undefined)
+    return buildObjectKey(
+      prefix,
+      twoSegmentResource.group,
+      twoSegmentResource.name,
+      key,
+      afterSecond,
+      twoSegmentResource.isNamespaced,
+    );
   // The group of a custom resource always contains a dot.
-  return first.includes('.')
-    ? buildObjectKey(prefix, first, second, key, afterSecond, key.includes('/', afterSecond))
-    : buildObjectKey(prefix, '', first, key, afterFirst, key.includes('/', afterFirst));
+  return firstSegment.includes('.')
+    ? buildObjectKey(prefix, firstSegment, secondSegment, key, afterSecond, key.includes('/', afterSecond))
+    : buildObjectKey(prefix, '', firstSegment, key, afterFirst, key.includes('/', afterFirst));
 }
 
 /** Returns the path segment that begins at `start`. */

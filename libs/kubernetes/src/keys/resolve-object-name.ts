@@ -51,8 +51,11 @@ function findResources(type: string, resources: readonly Resource[]): readonly R
       (each.name === word || each.otherNames.includes(word)) && (parts.length === 0 || each.group === group),
   );
   // kubectl would choose the first match. An OpenShift resource may be a custom resource in some clusters.
-  const [first] = matchingResources;
-  if (first !== undefined) return isOpenshift(first.group) ? [first, asCustomResource(first)] : [first];
+  const [firstResource] = matchingResources;
+  if (firstResource !== undefined)
+    return isOpenshift(firstResource.group)
+      ? [firstResource, asCustomResource(firstResource)]
+      : [firstResource];
   if (!group.includes('.')) return [];
   const names = [...new Set([word, `${word}s`, `${word}es`, word.replace(/y$/, 'ies')])];
   return names.flatMap((name) =>

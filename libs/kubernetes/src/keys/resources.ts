@@ -134,9 +134,9 @@ function parseResourceLine(line: string): Resource {
  * `extensions` group.
  */
 function compareByPrecedence(a: Resource, b: Resource): number {
-  const precedenceRank = ({ group }: Resource): number =>
+  const getPrecedenceRank = ({ group }: Resource): number =>
     group === 'extensions' ? 2 : Number(isOpenshift(group));
-  return precedenceRank(a) - precedenceRank(b);
+  return getPrecedenceRank(a) - getPrecedenceRank(b);
 }
 
 let types: ReadonlySet<string> | undefined;

@@ -80,7 +80,7 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
 
 /** Recognizes the objects that an API server creates at startup. */
 function findBootstrapRecreator(object: JsonObject): string | undefined {
-  const isOwn =
+  const isBootstrapObject =
     getLabel(object, 'kubernetes.io/bootstrapping') === 'rbac-defaults' ||
     getLabel(object, 'kube-aggregator.kubernetes.io/automanaged') !== undefined ||
     getAnnotation(object, 'apf.kubernetes.io/autoupdate-spec') === 'true' ||
@@ -88,7 +88,7 @@ function findBootstrapRecreator(object: JsonObject): string | undefined {
       `${getTypeName(object)} ${getStringAtPath(object, 'metadata', 'namespace')}/${getName(object)}`,
     ) &&
       !hasUserLabels(object));
-  return isOwn ? API_SERVER : undefined;
+  return isBootstrapObject ? API_SERVER : undefined;
 }
 
 const BOOTSTRAP_OBJECTS = new Set([

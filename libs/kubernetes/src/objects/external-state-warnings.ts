@@ -35,8 +35,8 @@ const ADVICE_BY_TYPE: Readonly<Record<string, (object: JsonObject) => string | u
   Service: (object) => {
     if (getAtPath(object, 'spec', 'type') !== 'LoadBalancer') return undefined;
     const ingress = getAtPath(object, 'status', 'loadBalancer', 'ingress');
-    const [first] = Array.isArray(ingress) ? (ingress as readonly JsonObject[]) : [];
-    const address = getStringAtPath(first, 'ip') || getStringAtPath(first, 'hostname');
+    const [firstIngress] = Array.isArray(ingress) ? (ingress as readonly JsonObject[]) : [];
+    const address = getStringAtPath(firstIngress, 'ip') || getStringAtPath(firstIngress, 'hostname');
     return address === ''
       ? 'Check that it gets a load balancer.'
       : `Check that the load balancer at ${address} exists and routes to this service.`;

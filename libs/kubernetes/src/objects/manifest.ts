@@ -42,14 +42,14 @@ export function toManifest(
 ): Manifest {
   const { object, hasStatus, remark } = toServedVersion(storedObject, types);
   const draft = structuredClone(object) as Draft;
-  const removed: string[] = [];
+  const removedFields: string[] = [];
   const remarks: string[] = remark === undefined ? [] : [remark];
   if (hasStatus) delete draft['status'];
-  cleanMetadata(draft, removed, remarks);
+  cleanMetadata(draft, removedFields, remarks);
   removeNullTimestamps(draft);
-  getOwnProperty(RULES, getTypeName(object))?.({ draft, object, removed, remarks, recreate });
+  getOwnProperty(RULES, getTypeName(object))?.({ draft, object, removed: removedFields, remarks, recreate });
   if (isTooLargeForApply(draft as JsonObject)) remarks.push(TOO_LARGE_REMARK);
-  return { manifest: draft as JsonObject, removed, remarks };
+  return { manifest: draft as JsonObject, removed: removedFields, remarks };
 }
 
 /** The remark for an object that is too large for client-side `kubectl apply`. */

@@ -36,10 +36,10 @@ const key = randomBytes(32);
 export function maskSecrets(object: JsonObject): JsonObject {
   const fields = getOwnProperty(SECRET, getTypeName(object));
   if (fields === undefined) return object;
-  const place = `${getStringAtPath(object, 'metadata', 'namespace')}/${getStringAtPath(object, 'metadata', 'name')}`;
+  const qualifiedName = `${getStringAtPath(object, 'metadata', 'namespace')}/${getStringAtPath(object, 'metadata', 'name')}`;
   const maskedObject: Record<string, Json> = { ...object };
   for (const name of fields)
-    if (object[name] !== undefined) maskedObject[name] = maskValue(object[name], `${place}/${name}`);
+    if (object[name] !== undefined) maskedObject[name] = maskValue(object[name], `${qualifiedName}/${name}`);
   const annotations = getAtPath(object, 'metadata', 'annotations');
   // This annotation contains a full copy of the object.
   if (isObject(annotations) && annotations[LAST_APPLIED] !== undefined)
@@ -47,7 +47,7 @@ export function maskSecrets(object: JsonObject): JsonObject {
       ...(object['metadata'] as JsonObject),
       annotations: {
         ...annotations,
-        [LAST_APPLIED]: maskValue(annotations[LAST_APPLIED], `${place}/${LAST_APPLIED}`),
+        [LAST_APPLIED]: maskValue(annotations[LAST_APPLIED], `${qualifiedName}/${LAST_APPLIED}`),
       },
     };
   return maskedObject;

@@ -21,7 +21,7 @@ export function buildNodeCommands(object: JsonObject): readonly (readonly string
     .filter((label) => !OWN_LABEL.test(label) && !(isCloudNode && CLOUD_LABEL.test(label)))
     .map((label) => `${label}=${getStringAtPath(labels, label)}`);
   const taints = getAtPath(object, 'spec', 'taints');
-  const tainted = (Array.isArray(taints) ? (taints as readonly JsonObject[]) : [])
+  const taintArguments = (Array.isArray(taints) ? (taints as readonly JsonObject[]) : [])
     .filter((taint) => !OWN_TAINT.test(getStringAtPath(taint, 'key')))
     .map(
       (taint) =>
@@ -29,7 +29,9 @@ export function buildNodeCommands(object: JsonObject): readonly (readonly string
     );
   return [
     ...(userLabels.length === 0 ? [] : [['kubectl', 'label', '--overwrite', 'node', name, ...userLabels]]),
-    ...(tainted.length === 0 ? [] : [['kubectl', 'taint', '--overwrite', 'node', name, ...tainted]]),
+    ...(taintArguments.length === 0
+      ? []
+      : [['kubectl', 'taint', '--overwrite', 'node', name, ...taintArguments]]),
     ...(getAtPath(object, 'spec', 'unschedulable') === true ? [['kubectl', 'cordon', name]] : []),
   ];
 }

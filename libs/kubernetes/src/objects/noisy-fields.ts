@@ -46,12 +46,12 @@ export function withoutManagedFields(object: JsonObject): JsonObject {
 
 function withoutNoisyMetadata(metadata: Json): Json {
   if (!isObject(metadata)) return metadata;
-  const { annotations, ...rest } = omitFields(metadata, FIELDS);
-  if (!isObject(annotations)) return rest;
+  const { annotations, ...otherFields } = omitFields(metadata, FIELDS);
+  if (!isObject(annotations)) return otherFields;
   const remainingAnnotations = omitFields(annotations, ANNOTATIONS);
   return Object.keys(remainingAnnotations).length === 0
-    ? rest
-    : { ...rest, annotations: remainingAnnotations };
+    ? otherFields
+    : { ...otherFields, annotations: remainingAnnotations };
 }
 
 function withoutHeartbeats(status: Json): Json {

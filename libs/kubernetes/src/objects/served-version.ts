@@ -41,8 +41,8 @@ function convertCustomResource(
   version: string,
   { versions = [], ...resource }: Resource,
 ): ServedObject {
-  const at = versions.findIndex(({ name }) => name === version);
-  const storedVersion = versions[at];
+  const versionIndex = versions.findIndex(({ name }) => name === version);
+  const storedVersion = versions[versionIndex];
   const servedVersion =
     storedVersion?.isServed === true
       ? storedVersion
@@ -53,8 +53,8 @@ function convertCustomResource(
   if (resource.isConverted !== true)
     return { object: { ...object, apiVersion: `${resource.group}/${now.name}` }, hasStatus };
   const name = `${resource.name}.${resource.group}`;
-  const patch = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${at}/served","value":true}]'`;
-  const isServable = at >= 0 && /^[a-z0-9.-]+$/.test(name);
+  const patch = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${versionIndex}/served","value":true}]'`;
+  const isServable = versionIndex >= 0 && /^[a-z0-9.-]+$/.test(name);
   return {
     object,
     hasStatus,
@@ -109,21 +109,22 @@ function convertBuiltIn(
     !isKnown ||
     Object.entries(STABLE_WITH).some(([service, kinds]) => apiServices.has(service) && kinds.includes(kind));
   if (!isSurelyStable && servedVersions.includes(apiVersion)) return { object };
-  for (const each of isSurelyStable ? servedVersions : servedVersions.toReversed()) {
-    if (each === apiVersion) return { object };
-    const changed = (isStable(each) ? getOwnProperty(CONVERSIONS, kind)?.(object) : undefined) ?? object;
-    const { apiVersion: _, kind: __, status: ___, ...fields } = changed;
-    if (matchesMessageType(fields, findMessageTypeName(each, kind)!))
-      return { object: { ...changed, apiVersion: each } };
+  for (const servedVersion of isSurelyStable ? servedVersions : servedVersions.toReversed()) {
+    if (servedVersion === apiVersion) return { object };
+    const convertedObject =
+      (isStable(servedVersion) ? getOwnProperty(CONVERSIONS, kind)?.(object) : undefined) ?? object;
+    const { apiVersion: _, kind: __, status: ___, ...fields } = convertedObject;
+    if (matchesMessageType(fields, findMessageTypeName(servedVersion, kind)!))
+      return { object: { ...convertedObject, apiVersion: servedVersion } };
   }
-  const [newest] = servedVersions;
-  if (newest === undefined && !isKnown) return { object };
+  const [newestVersion] = servedVersions;
+  if (newestVersion === undefined && !isKnown) return { object };
   return {
     object,
     remark:
-      newest === undefined
+      newestVersion === undefined
         ? `The cluster no longer supports this kind: ${apiVersion} is not served.`
-        : `Version ${apiVersion} is no longer served. Convert the file with the kubectl convert plugin: kubectl convert -f FILE --output-version ${newest}`,
+        : `Version ${apiVersion} is no longer served. Convert the file with the kubectl convert plugin: kubectl convert -f FILE --output-version ${newestVersion}`,
   };
 }
 
@@ -215,9 +216,9 @@ function convertIngressRule(rule: JsonObject): JsonObject {
 
 function convertIngressBackend(backend: Json): Json {
   if (!isObject(backend)) return backend;
-  const { serviceName, servicePort, ...rest } = backend;
-  if (serviceName === undefined || serviceName === '') return rest;
+  const { serviceName, servicePort, ...otherFields } = backend;
+  if (serviceName === undefined || serviceName === '') return otherFields;
   const port: JsonObject =
     typeof servicePort === 'string' ? { name: servicePort } : { number: servicePort ?? 0 };
-  return { ...rest, service: { name: serviceName, port } };
+  return { ...otherFields, service: { name: serviceName, port } };
 }

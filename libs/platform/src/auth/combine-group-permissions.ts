@@ -12,13 +12,13 @@ type Grant = Omit<Principal, 'name' | 'clusters'> & { readonly clusters?: Princi
  */
 export function combineGroupPermissions(name: string, groups: readonly Grant[]): Principal {
   const { clusters } = groups[0]!;
-  const combined = groups.filter((group) => isDeepStrictEqual(group.clusters, clusters));
+  const combinedGroups = groups.filter((group) => isDeepStrictEqual(group.clusters, clusters));
   const findGroupWithRole = (role: Role): Grant | undefined =>
-    combined.find((group) => listRoles(group).includes(role));
+    combinedGroups.find((group) => listRoles(group).includes(role));
   const reader = findGroupWithRole('reader');
   return {
     name,
-    role: combined.flatMap(listRoles),
+    role: combinedGroups.flatMap(listRoles),
     clusters,
     secretsFolder: findGroupWithRole('admin')?.secretsFolder,
     keyPrefixes: reader?.keyPrefixes,

@@ -1,4 +1,4 @@
-import { storeCheck } from '../service/readiness-checks.ts';
+import { createStoreCheck } from '../service/readiness-checks.ts';
 import { createSecretPathRedactor } from './redact-secret-paths.ts';
 import { configurationFrom } from '../config/load-configuration.ts';
 
@@ -49,7 +49,7 @@ describe('paths of secret files', () => {
     const error = { code: 'key.file-failed', message: 'The key file /keys/writer cannot be read' };
     const health = () =>
       Promise.resolve({ name: 'main', kind: 'local', healthy: false, ms: 1, error } as const);
-    const check = storeCheck({ health }, 'main', names);
+    const check = createStoreCheck({ health }, 'main', names);
     await expect(check(new AbortController().signal)).rejects.toMatchObject({
       code: 'key.file-failed',
       message: 'The key file [stores.main.writerKeyFile] cannot be read',

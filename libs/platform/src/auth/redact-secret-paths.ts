@@ -23,13 +23,13 @@ type SectionsWithSecrets = Pick<
 
 export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames {
   // A reload replaces all sections that can change at once.
-  const current = rebuildOnChange(
+  const getRedactor = rebuildOnChange(
     () => config.clusters,
     () => buildSecretPathRedactor(config),
   );
   return {
-    hide: (value) => current().hide(value),
-    hideFrom: (principal, value) => current().hideFrom(principal, value),
+    hide: (value) => getRedactor().hide(value),
+    hideFrom: (principal, value) => getRedactor().hideFrom(principal, value),
   };
 }
 

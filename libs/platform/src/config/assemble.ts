@@ -267,7 +267,7 @@ function mapEntries<From, To>(
   make: (name: string, from: From) => To,
 ): Readonly<Record<string, To>> {
   const mappedRecord = Object.create(null) as Record<string, To>;
-  for (const [name, each] of Object.entries(record)) mappedRecord[name] = make(name, each);
+  for (const [name, entryValue] of Object.entries(record)) mappedRecord[name] = make(name, entryValue);
   return mappedRecord;
 }
 

@@ -99,18 +99,18 @@ const S3_KEYS = ['accessKeyId', 'secretAccessKey'] as const;
 
 function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
   return Object.entries(stores).flatMap(([name, { url, s3, sftp, azblob }]) => {
-    const settingPath = (...keys: string[]) => ['stores', name, ...keys];
+    const buildSettingPath = (...keys: string[]) => ['stores', name, ...keys];
     const findings: Finding[] = [];
     for (const [kind, section] of Object.entries({ s3, sftp, azblob })) {
       if (section !== undefined && detectStoreKind(url) !== kind)
         findings.push({
-          path: settingPath(kind),
+          path: buildSettingPath(kind),
           message: `applies only to a store whose URL begins with ${kind}://.`,
         });
     }
     if (azblob !== undefined && Object.keys(azblob).length !== 1) {
       findings.push({
-        path: settingPath('azblob'),
+        path: buildSettingPath('azblob'),
         message: 'needs one of accountKeyFile, sasTokenFile and connectionStringFile.',
       });
     }
@@ -119,12 +119,12 @@ function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
     const variables = S3_KEYS.filter((key) => s3[`${key}Env`] !== undefined).length;
     if (!(files === 2 && variables === 0) && !(files === 0 && variables === 2)) {
       findings.push({
-        path: settingPath('s3'),
+        path: buildSettingPath('s3'),
         message: 'needs accessKeyIdFile and secretAccessKeyFile, or accessKeyIdEnv and secretAccessKeyEnv.',
       });
     } else if ((files === 2 ? s3.sessionTokenEnv : s3.sessionTokenFile) !== undefined) {
       findings.push({
-        path: settingPath('s3'),
+        path: buildSettingPath('s3'),
         message:
           'mixes files and environment variables: give the keys and the session token in the same way.',
       });
@@ -179,17 +179,23 @@ function checkClusterStores(clusters: RawEntries, stores: readonly string[]): Fi
 
 function checkClusters({ clusters = {} }: ValidSections): Finding[] {
   return Object.entries(clusters).flatMap(([name, cluster]) => {
-    const settingPath = (...keys: string[]) => ['clusters', name, ...keys];
+    const buildSettingPath = (...keys: string[]) => ['clusters', name, ...keys];
     const { tls, auth, proof, requireProof, fullEvery } = cluster;
-    const findings = checkCertificateKeyPair(settingPath('tls'), tls);
+    const findings = checkCertificateKeyPair(buildSettingPath('tls'), tls);
     if (auth !== undefined && (auth.passwordFile === undefined) === (auth.passwordEnv === undefined)) {
-      findings.push({ path: settingPath('auth'), message: 'needs one of passwordFile and passwordEnv.' });
+      findings.push({
+        path: buildSettingPath('auth'),
+        message: 'needs one of passwordFile and passwordEnv.',
+      });
     }
     if (requireProof && proof === 'none') {
-      findings.push({ path: settingPath('requireProof'), message: 'cannot be combined with proof: none.' });
+      findings.push({
+        path: buildSettingPath('requireProof'),
+        message: 'cannot be combined with proof: none.',
+      });
     }
     if (fullEvery !== undefined && proof !== 'all')
-      findings.push({ path: settingPath('fullEvery'), message: NEEDS_PROOF });
+      findings.push({ path: buildSettingPath('fullEvery'), message: NEEDS_PROOF });
     return findings;
   });
 }
@@ -227,16 +233,16 @@ function checkLimits({ limits }: ValidSections, count: number): Finding[] {
   if (limits === undefined) return [];
   const { stagingBytes: total, stagingBytesPerStore: perStore, stagingBytesPerBackup: perBackup } = limits;
   const findings: Finding[] = [];
-  const exceedsLimitFinding = (key: string, than: string): Finding => ({
+  const buildExceedsLimitFinding = (key: string, than: string): Finding => ({
     path: ['limits', key],
     message: `is more than ${than}: the limit per backup must not exceed the limit per store, and neither may exceed the total.`,
   });
   if (perStore !== undefined && perStore > total)
-    findings.push(exceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
+    findings.push(buildExceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
   if (perBackup !== undefined && perBackup > total)
-    findings.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytes'));
+    findings.push(buildExceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytes'));
   else if (perBackup !== undefined && perStore !== undefined && perBackup > perStore) {
-    findings.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
+    findings.push(buildExceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
   }
   const share = Math.floor(total / Math.max(1, count));
   const minShare = perBackup ?? LEAST_SHARE;
@@ -279,16 +285,16 @@ function checkWorkers({ workers }: ValidSections, stores: readonly string[]): Fi
 
 /** A setting is refused if it is given under both its name and its former name. */
 function checkFormerNames({ workers, stores = {} }: ValidSections): Finding[] {
-  const conflict = (formerPath: Finding['path'], name: string): Finding[] => [
+  const buildConflictFindings = (formerPath: Finding['path'], name: string): Finding[] => [
     { path: formerPath, message: `is the former name of ${name}: give only one of them.` },
   ];
   return [
     ...(workers?.keeper.stores && workers.maintenance.stores
-      ? conflict(['workers', 'keeper', 'stores'], 'workers.maintenance.stores')
+      ? buildConflictFindings(['workers', 'keeper', 'stores'], 'workers.maintenance.stores')
       : []),
     ...Object.entries(stores).flatMap(([name, store]) =>
       store.keeperKeyFile !== undefined && store.maintenanceKeyFile !== undefined
-        ? conflict(['stores', name, 'keeperKeyFile'], 'maintenanceKeyFile')
+        ? buildConflictFindings(['stores', name, 'keeperKeyFile'], 'maintenanceKeyFile')
         : [],
     ),
   ];

@@ -85,8 +85,8 @@ export interface ClusterSchedule {
  * combining accent.
  */
 export function findLookAlikeNames(names: readonly string[]): string[][] {
-  const byLook = Map.groupBy(new Set(names), (name) => name.normalize('NFC'));
-  return [...byLook.values()].filter((group) => group.length > 1);
+  const namesByNormalForm = Map.groupBy(new Set(names), (name) => name.normalize('NFC'));
+  return [...namesByNormalForm.values()].filter((group) => group.length > 1);
 }
 
 /**

@@ -25,7 +25,7 @@ export const nameSchema = clusterName.refine(
 export const endpointSchema = z
   .string()
   .max(300)
-  .check(toZodCheck(endpointProblem))
+  .check(toZodCheck(findEndpointProblem))
   .meta({ description: 'host:port, http://host:port or https://host:port' });
 
 export const ENDPOINT_PATTERN_RULE =
@@ -36,13 +36,13 @@ export const endpointPatternSchema = z.string().max(300).refine(isEndpointPatter
 export const cronSchema = z
   .string()
   .max(100)
-  .check(toZodCheck(cronProblem))
+  .check(toZodCheck(findCronProblem))
   .meta({ description: 'minute, hour, day of the month, month, day of the week', examples: ['17 * * * *'] });
 
 export const timeZoneSchema = z
   .string()
   .max(60)
-  .check(toZodCheck(timeZoneProblem))
+  .check(toZodCheck(findTimeZoneProblem))
   .meta({ description: 'IANA time zone', examples: ['Europe/Berlin'] });
 
 export const MAX_LABELS = 50;
@@ -145,7 +145,7 @@ export const storedDefinitionSchema = clusterDefinitionSchema.extend({
 });
 export type StoredDefinitionInput = z.input<typeof storedDefinitionSchema>;
 
-function endpointProblem(endpoint: string): string | undefined {
+function findEndpointProblem(endpoint: string): string | undefined {
   try {
     parseEndpoint(endpoint);
     return undefined;
@@ -159,7 +159,7 @@ function endpointProblem(endpoint: string): string | undefined {
 }
 
 /** What is wrong with a cron expression of five fields; undefined when nothing is. */
-function cronProblem(cron: string): string | undefined {
+function findCronProblem(cron: string): string | undefined {
   if (cron.trim().split(/\s+/).length !== 5) {
     return 'is not a cron expression of five fields, such as "17 * * * *" (each hour, 17 minutes past)';
   }
@@ -177,7 +177,7 @@ function cronProblem(cron: string): string | undefined {
 }
 
 /** What is wrong with the name of a time zone; undefined when nothing is. */
-function timeZoneProblem(timeZone: string): string | undefined {
+function findTimeZoneProblem(timeZone: string): string | undefined {
   try {
     new Intl.DateTimeFormat('en', { timeZone });
     return undefined;
@@ -190,11 +190,11 @@ function timeZoneProblem(timeZone: string): string | undefined {
 const RUNS_SAMPLED = 10;
 
 /** The shortest interval between two runs of a schedule, in milliseconds. */
-export function shortestInterval(
+export function computeShortestInterval(
   { cron, timeZone }: Pick<ClusterSchedule, 'cron' | 'timeZone'>,
   now = new Date(),
 ): number {
   const times = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now });
-  const next = Array.from({ length: RUNS_SAMPLED }, () => times.next().getTime());
-  return Math.min(...next.slice(1).map((time, at) => time - next[at]!));
+  const runTimes = Array.from({ length: RUNS_SAMPLED }, () => times.next().getTime());
+  return Math.min(...runTimes.slice(1).map((time, at) => time - runTimes[at]!));
 }

@@ -14,11 +14,11 @@ export function isCanonicalRelativePath(file: string): boolean {
 
 /** Whether a file is somewhere in a folder, both absolute. Links are not followed. */
 export function isInsideFolder(file: string, folder: string): boolean {
-  const relative = path.relative(folder, file);
+  const relativePath = path.relative(folder, file);
   return (
-    relative !== '' &&
-    relative !== '..' &&
-    !relative.startsWith(`..${path.sep}`) &&
-    !path.isAbsolute(relative)
+    relativePath !== '' &&
+    relativePath !== '..' &&
+    !relativePath.startsWith(`..${path.sep}`) &&
+    !path.isAbsolute(relativePath)
   );
 }

@@ -35,13 +35,17 @@ export type Path = readonly (string | number)[];
 
 /** The keys that the schema allows at a path. */
 export function knownKeys(schema: JsonSchema, path: Path): string[] {
-  let at: JsonSchema | undefined = schema;
+  let currentSchema: JsonSchema | undefined = schema;
   for (const segment of path) {
-    if (typeof segment === 'number') at = at?.items;
-    else if (at?.properties !== undefined) at = at.properties[segment];
-    else at = typeof at?.additionalProperties === 'object' ? at.additionalProperties : undefined;
+    if (typeof segment === 'number') currentSchema = currentSchema?.items;
+    else if (currentSchema?.properties !== undefined) currentSchema = currentSchema.properties[segment];
+    else
+      currentSchema =
+        typeof currentSchema?.additionalProperties === 'object'
+          ? currentSchema.additionalProperties
+          : undefined;
   }
-  return Object.keys(at?.properties ?? {});
+  return Object.keys(currentSchema?.properties ?? {});
 }
 
 /**

@@ -21,17 +21,17 @@ export class LiveConfiguration {
   constructor(initial: Configuration) {
     const { api, clusters, webhooks } = initial;
     this.#current = { api, clusters, webhooks };
-    const current = (): Reloadable => this.#current;
+    const getCurrentSettings = (): Reloadable => this.#current;
     this.view = {
       ...initial,
       get api() {
-        return current().api;
+        return getCurrentSettings().api;
       },
       get clusters() {
-        return current().clusters;
+        return getCurrentSettings().clusters;
       },
       get webhooks() {
-        return current().webhooks;
+        return getCurrentSettings().webhooks;
       },
     };
   }
@@ -51,23 +51,27 @@ export class LiveConfiguration {
       }));
     if (problems.length > 0) throw invalidConfigurationError(next.file, problems);
 
-    const before = this.#current;
-    const { openid } = before.api;
+    const previousSettings = this.#current;
+    const { openid } = previousSettings.api;
     // Group names mean nothing at another provider.
     const groups = next.api.openid?.issuer === openid?.issuer ? next.api.openid?.groups : undefined;
-    const api = { ...before.api, keys: next.api.keys, openid: openid && { ...openid, groups: groups ?? [] } };
-    const after = { api, clusters: next.clusters, webhooks: next.webhooks };
-    const changed = !isDeepStrictEqual(before, after);
-    if (changed) {
-      this.#current = after;
-      for (const listener of this.#listeners) listener(before, after);
+    const api = {
+      ...previousSettings.api,
+      keys: next.api.keys,
+      openid: openid && { ...openid, groups: groups ?? [] },
+    };
+    const nextSettings = { api, clusters: next.clusters, webhooks: next.webhooks };
+    const hasChanged = !isDeepStrictEqual(previousSettings, nextSettings);
+    if (hasChanged) {
+      this.#current = nextSettings;
+      for (const listener of this.#listeners) listener(previousSettings, nextSettings);
     }
     const needsRestart = (Object.keys(next) as (keyof Configuration)[]).filter(
       (key) =>
         !NOT_SETTINGS.includes(key) &&
         !isDeepStrictEqual(getFixedPart(next, key), getFixedPart(this.view, key)),
     );
-    return { changed, needsRestart };
+    return { changed: hasChanged, needsRestart };
   }
 
   /** @returns a function that removes the listener */

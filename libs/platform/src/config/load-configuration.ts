@@ -7,7 +7,7 @@ import { checkConsistency, checkRetention, type ValidSections } from './check-co
 import { type Configuration, type RedisConfig } from './configuration.ts';
 import { configurationJsonSchema, knownKeys, formatPath } from './json-schema.ts';
 import { type Finding, toFindings } from './problems/validation-messages.ts';
-import { redisUrlProblem } from './schema/services-schema.ts';
+import { findRedisUrlProblem } from './schema/services-schema.ts';
 import {
   type ConfigurationInput,
   type FileConfiguration,
@@ -90,11 +90,11 @@ function validateAndAssemble(
   }
   const settings = listEnvironmentSettings(schema);
   const { value, setBy } = withEnvironmentOverrides(withoutEmptySections(input), settings, environment);
-  const parsed = fileSchema.safeParse(value);
+  const parseResult = fileSchema.safeParse(value);
   const validSections = parseValidSections(value);
   const retention = checkRetention(validSections);
   const findings: Finding[] = [
-    ...toFindings(parsed.error?.issues ?? [], value, (at) => knownKeys(schema, at)),
+    ...toFindings(parseResult.error?.issues ?? [], value, (at) => knownKeys(schema, at)),
     ...checkConsistency(validSections, {
       folder,
       stores: getSection(value, 'stores'),
@@ -103,30 +103,30 @@ function validateAndAssemble(
     ...retention.filter(({ isTolerated }) => !isTolerated),
   ];
   const redis = resolveRedisUrl(
-    parsed.data?.redis,
+    parseResult.data?.redis,
     setBy.has('redis.url') || setBy.has('redis.urlFile'),
     folder,
   );
   if ('message' in redis) findings.push(redis);
-  const tolerated = retention
+  const toleratedProblems = retention
     .filter(({ isTolerated }) => isTolerated)
     .map((finding) => locateFinding(finding, source, setBy));
-  const missing = source?.variables ?? [];
+  const variableProblems = source?.variables ?? [];
   const problems = [
-    ...missing,
+    ...variableProblems,
     ...findings
       .map((finding) => locateFinding(finding, source, setBy))
       // A missing variable is reported once, without the follow-up error about its empty value.
-      .filter((problem) => !missing.some(({ path: at }) => at === problem.path)),
+      .filter((problem) => !variableProblems.some(({ path: at }) => at === problem.path)),
   ];
-  if (!parsed.success || 'message' in redis || problems.length > 0)
-    throw invalidConfigurationError(file, [...problems, ...tolerated]);
-  return assembleConfiguration(parsed.data, {
+  if (!parseResult.success || 'message' in redis || problems.length > 0)
+    throw invalidConfigurationError(file, [...problems, ...toleratedProblems]);
+  return assembleConfiguration(parseResult.data, {
     file,
     folder,
     redis,
     unknownVariables: findUnknownVariables(settings, Object.keys(environment)),
-    tolerated,
+    tolerated: toleratedProblems,
   });
 }
 
@@ -134,13 +134,13 @@ function readConfigurationText(file: string): string {
   const bytes = readConfigurationBytes(file);
   const text = decodeText(bytes);
   if (text !== undefined) return text.replace(/\r\n?/g, '\n');
-  const before = bytes
+  const precedingLines = bytes
     .toString('utf8')
     .split('\ufffd', 1)[0]!
     .split(/\r\n?|\n/);
-  const place = { line: before.length, column: before.at(-1)!.length + 1 };
+  const position = { line: precedingLines.length, column: precedingLines.at(-1)!.length + 1 };
   throw invalidConfigurationError(file, [
-    { path: '', ...place, message: 'This character is not in UTF-8: save the file as UTF-8.' },
+    { path: '', ...position, message: 'This character is not in UTF-8: save the file as UTF-8.' },
   ]);
 }
 
@@ -171,8 +171,8 @@ function withoutEmptySections(input: object): Record<string, unknown> {
 function parseValidSections(value: Readonly<Record<string, unknown>>): ValidSections {
   const validSections: Record<string, unknown> = {};
   for (const [name, schema] of Object.entries(sections)) {
-    const parsed = schema.safeParse(value[name] ?? (name === 'webhooks' ? [] : {}));
-    if (parsed.success) validSections[name] = parsed.data;
+    const parseResult = schema.safeParse(value[name] ?? (name === 'webhooks' ? [] : {}));
+    if (parseResult.success) validSections[name] = parseResult.data;
   }
   // Validate entries separately, so that one invalid entry does not hide the errors of another.
   for (const name of ['stores', 'clusters'] as const) {
@@ -202,21 +202,21 @@ function resolveRedisUrl(
   const source = isOfEnvironment ? 'environment' : 'configuration';
   if (redis?.url !== undefined) return { url: redis.url, source };
   if (redis?.urlFile === undefined) return { url: DEFAULT_REDIS, source: 'default' };
-  const at = ['redis', 'urlFile'];
+  const settingPath = ['redis', 'urlFile'];
   try {
     const urlFile = path.resolve(folder, redis.urlFile);
     const url = readSecretSync(urlFile, 'redis.urlFile');
     const problem =
-      redisUrlProblem(url) ??
+      findRedisUrlProblem(url) ??
       (redis.tls === undefined || /^rediss[:+]/i.test(url)
         ? undefined
         : 'does not begin with rediss://, which redis.tls requires.');
     return problem === undefined
       ? { url, urlFile, source }
-      : { path: at, message: `names a file whose text ${problem}` };
+      : { path: settingPath, message: `names a file whose text ${problem}` };
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    return { path: at, message: `is not usable. ${error.message}` };
+    return { path: settingPath, message: `is not usable. ${error.message}` };
   }
 }
 

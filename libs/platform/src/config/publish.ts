@@ -37,7 +37,7 @@ export function embedConfigurationSchema(valuesSchema: string): string {
 }
 
 /** The contents of docs/etcd-kloset.schema.json. */
-function schemaDocument(): string {
+function buildSchemaDocument(): string {
   return `${JSON.stringify(configurationJsonSchema(), null, 2)}\n`;
 }
 
@@ -55,7 +55,7 @@ function formatKeyTables(): string {
         .filter((row) => row.schema.deprecated !== true)
         .map(
           ({ path, schema: key, isRequired }) =>
-            `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeSpecialCharacters(key.description ?? '')} | ${variableCell(variables.get(path))} |`,
+            `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeSpecialCharacters(key.description ?? '')} | ${formatVariableCell(variables.get(path))} |`,
         );
       return [
         `### \`${section}\``,
@@ -118,14 +118,14 @@ function escapeSpecialCharacters(text: string): string {
   return text.replaceAll('|', '\\|');
 }
 
-function variableCell(variable: string | undefined): string {
+function formatVariableCell(variable: string | undefined): string {
   return variable === undefined ? '' : `\`${variable}\``;
 }
 
 if (import.meta.main) {
   const schema = path.join(docs, 'etcd-kloset.schema.json');
   const page = path.join(docs, 'reference/configuration.md');
-  await writeFormattedFile(schema, schemaDocument());
+  await writeFormattedFile(schema, buildSchemaDocument());
   await writeFormattedFile(page, regenerateKeyTables(readFileSync(page, 'utf8')));
   await writeFormattedFile(VALUES_SCHEMA, embedConfigurationSchema(readFileSync(VALUES_SCHEMA, 'utf8')));
 }

@@ -14,7 +14,7 @@ export function findScheduleWarning(
   now = new Date(),
 ): string | undefined {
   if (schedule === undefined || objectiveSeconds === undefined) return undefined;
-  const gapSeconds = longestIntervalSeconds(schedule, now);
+  const gapSeconds = computeLongestIntervalSeconds(schedule, now);
   if (gapSeconds <= objectiveSeconds) return undefined;
   return `The schedule leaves up to ${formatDuration(gapSeconds * 1000)} between backups, so it will miss the RPO of ${formatDuration(objectiveSeconds * 1000)}.`;
 }
@@ -28,18 +28,18 @@ const intervals = new Map<string, number>();
  * The RPO that applies to a cluster. If none is set, an active schedule implies one: two of its longest intervals plus its jitter.
  * One failed backup is then tolerated, and backups cannot stop without an alert.
  */
-export function effectiveRpoSeconds({
+export function getEffectiveRpoSeconds({
   schedule,
   objectiveSeconds,
 }: Pick<ClusterDefinition, 'schedule' | 'objectiveSeconds'>): number | undefined {
   if (objectiveSeconds !== undefined || schedule === undefined || schedule.paused) return objectiveSeconds;
   const key = `${schedule.timeZone} ${schedule.cron}`;
   if (intervals.size >= MAX_CACHED) intervals.clear();
-  if (!intervals.has(key)) intervals.set(key, longestIntervalSeconds(schedule, new Date()));
+  if (!intervals.has(key)) intervals.set(key, computeLongestIntervalSeconds(schedule, new Date()));
   return Math.max(MIN_IMPLIED_RPO_SECONDS, 2 * intervals.get(key)! + schedule.jitterSeconds);
 }
 
-function longestIntervalSeconds(
+function computeLongestIntervalSeconds(
   { cron, timeZone }: NonNullable<ClusterDefinition['schedule']>,
   now: Date,
 ): number {

@@ -36,15 +36,15 @@ export function createHealthRegistry(): HealthRegistry {
   const liveness = new Map<string, Registered>();
   return {
     readiness: (name, check, { critical, ...options }) =>
-      register(readiness, name, { critical, ...createCachedCheck(name, check, options) }),
+      registerCheck(readiness, name, { critical, ...createCachedCheck(name, check, options) }),
     liveness: (name, check, options = {}) =>
-      register(liveness, name, { critical: true, ...createCachedCheck(name, check, options) }),
+      registerCheck(liveness, name, { critical: true, ...createCachedCheck(name, check, options) }),
     ready: () => buildReport(readiness),
     live: () => buildReport(liveness),
   };
 }
 
-function register(checks: Map<string, Registered>, name: string, check: Registered): () => void {
+function registerCheck(checks: Map<string, Registered>, name: string, check: Registered): () => void {
   if (checks.has(name)) throw new Error(`there are two health checks called ${name}`);
   checks.set(name, check);
   return () => {
@@ -95,14 +95,14 @@ function createCachedCheck(
   { timeoutMs = TIMEOUT_MS, freshMs = FRESH_MS }: CheckOptions,
 ): { look: () => Promise<CheckReport>; last: () => CheckReport } {
   let runningCheck: Promise<CheckReport> | undefined;
-  let last: CheckReport = { status: 'unknown' };
+  let lastReport: CheckReport = { status: 'unknown' };
   let staleAt = -Infinity;
   return {
-    last: () => last,
+    last: () => lastReport,
     look() {
-      if (performance.now() < staleAt) return Promise.resolve(last);
+      if (performance.now() < staleAt) return Promise.resolve(lastReport);
       runningCheck ??= runCheck(name, check, timeoutMs).then((report) => {
-        last = report;
+        lastReport = report;
         staleAt = performance.now() + freshMs;
         runningCheck = undefined;
         return report;

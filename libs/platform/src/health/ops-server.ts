@@ -50,7 +50,7 @@ export async function startOpsServer({ listen, ...options }: OpsServerOptions): 
   }
   // The server must not keep the process alive.
   server.unref();
-  return { port: (server.address() as AddressInfo).port, close: () => close(server) };
+  return { port: (server.address() as AddressInfo).port, close: () => closeServer(server) };
 }
 
 /** The response for a path, or undefined for an unknown path. */
@@ -95,7 +95,7 @@ async function handleRequest(
   }
 }
 
-async function close(server: Server): Promise<void> {
+async function closeServer(server: Server): Promise<void> {
   server.close();
   server.closeAllConnections();
   await once(server, 'close');

@@ -69,7 +69,7 @@ function wrapPino(lines: pino.Logger, boundFields: LogFields): Logger {
   const createLevelWriter = (level: LogLevel) => (message: string, fields?: LogFields) => {
     if (!lines.isLevelEnabled(level)) return;
     lines[level](
-      lineFields({ ...contextFields.getStore(), ...boundFields, ...fields }),
+      buildLineFields({ ...contextFields.getStore(), ...boundFields, ...fields }),
       withoutSecrets(message),
     );
   };
@@ -85,7 +85,7 @@ function wrapPino(lines: pino.Logger, boundFields: LogFields): Logger {
 /** Reserved keys of a log line. A field with such a name gets a trailing underscore. */
 const RESERVED_FIELDS = new Set(['level', 'time', 'service', 'msg', 'trace_id', 'span_id']);
 
-function lineFields({ error, ...fields }: LogFields): object {
+function buildLineFields({ error, ...fields }: LogFields): object {
   const line: Record<string, unknown> = {};
   const span = trace.getActiveSpan()?.spanContext();
   if (span !== undefined && isSpanContextValid(span)) {
@@ -95,7 +95,7 @@ function lineFields({ error, ...fields }: LogFields): object {
   for (const [name, value] of Object.entries(redact(fields) as object)) {
     line[RESERVED_FIELDS.has(name) ? `${name}_` : name] = value as unknown;
   }
-  if (error !== undefined) line.error = redact(errorFields(error));
+  if (error !== undefined) line.error = redact(buildErrorFields(error));
   return line;
 }
 
@@ -103,7 +103,7 @@ function lineFields({ error, ...fields }: LogFields): object {
  * The log fields of an error. An expected error is identified by its code, so only unexpected ones get a
  * stack trace.
  */
-function errorFields(error: unknown): Record<string, unknown> {
+function buildErrorFields(error: unknown): Record<string, unknown> {
   const message = describeError(error);
   if (isKlosetError(error)) {
     return { code: error.code, message, retryable: error.retryable, context: error.context };

@@ -39,19 +39,21 @@ function redactValue(value: unknown, depth: number, ancestors: Set<object>): unk
 function redactChildren(value: object, depth: number, ancestors: Set<object>): unknown {
   if (Array.isArray(value) || value instanceof Set) {
     const items = [...(value as Iterable<unknown>)];
-    const copied = items.slice(0, MAX_ENTRIES).map((item) => redactValue(item, depth + 1, ancestors));
-    return items.length > MAX_ENTRIES ? [...copied, `[${items.length - MAX_ENTRIES} more]`] : copied;
+    const redactedItems = items.slice(0, MAX_ENTRIES).map((item) => redactValue(item, depth + 1, ancestors));
+    return items.length > MAX_ENTRIES
+      ? [...redactedItems, `[${items.length - MAX_ENTRIES} more]`]
+      : redactedItems;
   }
   const entries: [unknown, unknown][] = value instanceof Map ? [...value] : listEntries(value);
-  const copied: Record<string, unknown> = {};
+  const redactedFields: Record<string, unknown> = {};
   for (const [key, item] of entries.slice(0, MAX_ENTRIES)) {
     const name =
       typeof key === 'string' ? key : JSON.stringify([redactValue(key, depth + 1, ancestors)]).slice(1, -1);
-    copied[withoutSecrets(name)] =
+    redactedFields[withoutSecrets(name)] =
       item !== undefined && isSecretName(name, item) ? REDACTED : redactValue(item, depth + 1, ancestors);
   }
-  if (entries.length > MAX_ENTRIES) copied['…'] = `[${entries.length - MAX_ENTRIES} more]`;
-  return copied;
+  if (entries.length > MAX_ENTRIES) redactedFields['…'] = `[${entries.length - MAX_ENTRIES} more]`;
+  return redactedFields;
 }
 
 function truncateText(text: string): string {

@@ -2,7 +2,7 @@ import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { isKlosetError, normalizePem } from '@etcd-kloset/errors';
 import { hasLabels, type Labels } from '../auth/authorize.ts';
 import { type Configuration, type WebhookConfig } from '../config/configuration.ts';
-import { webhookUrlProblem } from '../config/schema/webhooks-schema.ts';
+import { findWebhookUrlProblem } from '../config/schema/webhooks-schema.ts';
 import { readSecretSync } from '../config/source/variables.ts';
 import { PlatformError } from '../errors.ts';
 
@@ -62,7 +62,7 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
     (readOptionalSecret(file)?.split('\n') ?? []).map((line) => line.trim()).filter((line) => line !== '');
 
   const url = readOptionalSecret(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
-  const problem = webhookUrlProblem(url, webhook.format);
+  const problem = findWebhookUrlProblem(url, webhook.format);
   if (problem !== undefined)
     throw invalidFileError(
       webhook.urlFile!,

@@ -4,7 +4,7 @@ import {
   createCredentialRing,
   issueMaintenanceCredential,
   issueWriterCredential,
-  ownerRing,
+  createOwnerRing,
 } from '@etcd-kloset/kloset';
 import {
   verifyAndReadDefinition,
@@ -13,7 +13,7 @@ import {
 } from './definition-envelope.ts';
 
 const bundle = createMasterBundle();
-const owner = ownerRing(bundle);
+const owner = createOwnerRing(bundle);
 const writer = createCredentialRing(issueWriterCredential(bundle));
 const maintenanceRing = createCredentialRing(issueMaintenanceCredential(bundle));
 const ofProd = createCredentialRing(issueWriterCredential(bundle, 'prod'));

@@ -150,16 +150,16 @@ export function verifyAndReadDefinition(ring: KeyRing, name: string, rawEnvelope
   const envelope = readEnvelope(rawEnvelope);
   if (envelope === undefined) return undefined;
   const { epoch, text } = envelope;
-  const isWhole = ring.clusterOnly === undefined;
-  const givenMac = isWhole ? envelope.store : envelope.cluster;
-  const expected = computeDefinitionMac(
+  const isStoreWideKey = ring.clusterOnly === undefined;
+  const givenMac = isStoreWideKey ? envelope.store : envelope.cluster;
+  const expectedMac = computeDefinitionMac(
     ring,
-    isWhole ? undefined : ring.clusterIdOf(name),
+    isStoreWideKey ? undefined : ring.clusterIdOf(name),
     epoch,
     name,
     text,
   );
-  if (givenMac === undefined || !isSameMac(givenMac, expected)) return undefined;
+  if (givenMac === undefined || !isSameMac(givenMac, expectedMac)) return undefined;
   return tryParseJson(text);
 }
 
@@ -256,14 +256,14 @@ export async function isRewrittenByBackup(
   { known }: Pick<DefinitionKeys, 'known'>,
 ): Promise<boolean> {
   if (signedFor > version) return false;
-  let at = version;
+  let currentVersion = version;
   for (;;) {
-    const before = await readClusterDefinition(cluster, at);
-    if (before === undefined || before.number <= signedFor) return true;
-    if (before.removed) return false;
-    const { name, number, definition } = before;
+    const previousDefinition = await readClusterDefinition(cluster, currentVersion);
+    if (previousDefinition === undefined || previousDefinition.number <= signedFor) return true;
+    if (previousDefinition.removed) return false;
+    const { name, number, definition } = previousDefinition;
     const isOfApi = readSignedVersion(cluster.ring, name, definition, known) !== undefined;
     if (isOfApi && !isDeepStrictEqual(withoutPayload(definition), withoutPayload(sealed))) return false;
-    at = number;
+    currentVersion = number;
   }
 }

@@ -92,16 +92,16 @@ function findMissingOrConflictingCredentials(
   const files = listFiles(definition);
   const findings = CREDENTIAL_FIELDS.filter(
     (field) => credentials[field] !== undefined && files[field] !== undefined,
-  ).map((field) => credentialFinding(field, `and ${field}File exclude each other.`));
+  ).map((field) => buildCredentialFinding(field, `and ${field}File exclude each other.`));
   if (credentials.cert !== undefined && credentials.key === undefined)
-    findings.push(credentialFinding('key', 'is missing: a client certificate needs its private key.'));
+    findings.push(buildCredentialFinding('key', 'is missing: a client certificate needs its private key.'));
   if (credentials.key !== undefined && credentials.cert === undefined)
-    findings.push(credentialFinding('cert', 'is missing: a private key needs its client certificate.'));
+    findings.push(buildCredentialFinding('cert', 'is missing: a private key needs its client certificate.'));
   if (definition.auth === undefined && credentials.password !== undefined)
     findings.push({ path: ['auth', 'user'], message: 'is missing: a password needs a user.' });
   if (definition.auth !== undefined && (credentials.password ?? files.password) === undefined)
     findings.push(
-      credentialFinding('password', 'is missing: auth.user needs a password, or auth.passwordFile.'),
+      buildCredentialFinding('password', 'is missing: auth.user needs a password, or auth.passwordFile.'),
     );
   return findings;
 }
@@ -110,13 +110,14 @@ function checkPem({ ca, cert, key }: Credentials): Finding[] {
   const findings: Finding[] = [];
   for (const [field, pem] of [['ca', ca] as const, ['cert', cert] as const]) {
     if (pem !== undefined && parseCertificate(pem) === undefined)
-      findings.push(credentialFinding(field, describeBadPem(pem, 'certificate')));
+      findings.push(buildCredentialFinding(field, describeBadPem(pem, 'certificate')));
   }
   if (key === undefined) return findings;
   const privateKey = parsePrivateKey(key);
-  if (privateKey === undefined) findings.push(credentialFinding('key', describeBadPem(key, 'private key')));
+  if (privateKey === undefined)
+    findings.push(buildCredentialFinding('key', describeBadPem(key, 'private key')));
   else if (parseCertificate(cert ?? '')?.checkPrivateKey(privateKey) === false)
-    findings.push(credentialFinding('key', 'does not belong to the client certificate.'));
+    findings.push(buildCredentialFinding('key', 'does not belong to the client certificate.'));
   return findings;
 }
 
@@ -146,7 +147,7 @@ function parsePrivateKey(pem: string): KeyObject | undefined {
   }
 }
 
-function credentialFinding(field: CredentialField, message: string): Finding {
+function buildCredentialFinding(field: CredentialField, message: string): Finding {
   return { path: ['credentials', field], message };
 }
 

@@ -33,12 +33,12 @@ function parseDefinitionWithSchema(
   input: unknown,
   author: Author,
 ): ClusterDefinition {
-  const parsed = schema.safeParse(input);
-  const findings = parsed.success
-    ? findRuleViolations(parsed.data, author)
-    : toFindings(parsed.error.issues, input, (at) => knownKeys(jsonSchema(), at));
-  if (!parsed.success || findings.length > 0) throw invalidDefinitionError(findings);
-  const { data } = parsed;
+  const parseResult = schema.safeParse(input);
+  const findings = parseResult.success
+    ? findRuleViolations(parseResult.data, author)
+    : toFindings(parseResult.error.issues, input, (at) => knownKeys(getJsonSchema(), at));
+  if (!parseResult.success || findings.length > 0) throw invalidDefinitionError(findings);
+  const { data } = parseResult;
   return {
     name: data.name,
     store: data.store,
@@ -123,15 +123,15 @@ function findRuleViolations(
     [['auth', 'passwordFile'], auth?.passwordFile],
     ...attach.map((file, index): (typeof files)[number] => [['attach', index], file]),
   ];
-  for (const [at, file] of files) {
+  for (const [fieldPath, file] of files) {
     if (file !== undefined && !isCanonicalRelativePath(file)) {
       findings.push({
-        path: at,
+        path: fieldPath,
         message: 'is not the name of a file below secrets.folder, relative to it and without "..".',
       });
     } else if (file !== undefined && secretsFolder !== undefined && !file.startsWith(`${secretsFolder}/`)) {
       findings.push({
-        path: at,
+        path: fieldPath,
         message: `is not in ${secretsFolder}/, the secrets folder of the API key that registers the cluster.`,
       });
     }
@@ -163,6 +163,6 @@ export function invalidDefinitionError(findings: readonly Finding[]): PlatformEr
 }
 
 let cachedSchema: JsonSchema | undefined;
-function jsonSchema(): JsonSchema {
+function getJsonSchema(): JsonSchema {
   return (cachedSchema ??= z.toJSONSchema(clusterRequestSchema, { io: 'input' }) as JsonSchema);
 }

@@ -91,15 +91,15 @@ class Registry implements ClusterRegistry {
   }
 
   async get(name: string): Promise<RegisteredCluster | undefined> {
-    const configured = this.#findConfigured(name);
-    if (configured !== undefined) return configured;
-    const { unread, behind } = await this.#refreshFromRedis(
+    const configuredCluster = this.#findConfigured(name);
+    if (configuredCluster !== undefined) return configuredCluster;
+    const { unread: unreadStores, behind } = await this.#refreshFromRedis(
       () => this.#cache.find(name, this.#stores.names),
       (store) => [this.#knownDefinitions.get(store, name)].filter((entry) => entry !== undefined),
     );
     if (this.#knownDefinitions.findByName(name).length === 0)
-      await this.#searchStores([...unread, ...behind]);
-    else void this.#syncStores(this.#storesDueForRetry(behind));
+      await this.#searchStores([...unreadStores, ...behind]);
+    else void this.#syncStores(this.#listStoresDueForRetry(behind));
     const entriesWithName = this.#knownDefinitions.findByName(name);
     for (const entry of entriesWithName) {
       const cluster = await this.#openedDefinitions.open(entry);
@@ -110,8 +110,8 @@ class Registry implements ClusterRegistry {
   }
 
   async getFromStore(name: string): Promise<RegisteredCluster | undefined> {
-    const configured = this.#findConfigured(name);
-    if (configured !== undefined) return configured;
+    const configuredCluster = this.#findConfigured(name);
+    if (configuredCluster !== undefined) return configuredCluster;
     // This finds out which stores have the cluster.
     await this.get(name);
     return this.#readFromKnownStores(name);
@@ -134,8 +134,8 @@ class Registry implements ClusterRegistry {
 
   /** Reads the definition from the stores that are known to have it. */
   async #readFromKnownStores(name: string): Promise<RegisteredCluster | undefined> {
-    for (const before of this.#knownDefinitions.findByName(name)) {
-      const { store } = before;
+    for (const knownDefinition of this.#knownDefinitions.findByName(name)) {
+      const { store } = knownDefinition;
       const openedStore = await this.#stores.open(store, 'read');
       const { entry } = await readClusterEntry(
         store,
@@ -143,17 +143,17 @@ class Registry implements ClusterRegistry {
       );
       if (entry?.sealed === undefined || this.#knownDefinitions.isCopy(entry)) continue;
       // Do not overwrite a concurrent change.
-      if (this.#knownDefinitions.get(store, name) === before) this.#knownDefinitions.set(entry);
+      if (this.#knownDefinitions.get(store, name) === knownDefinition) this.#knownDefinitions.set(entry);
       const cluster = await this.#openedDefinitions.open(entry);
       if (cluster === undefined) continue;
-      if (entry.version > before.version) await this.#publish(entry);
+      if (entry.version > knownDefinition.version) await this.#publish(entry);
       return cluster;
     }
     return undefined;
   }
 
   async list(): Promise<RegisteredCluster[]> {
-    const { unread, behind } = await this.#refreshFromRedis(
+    const { unread: unreadStores, behind } = await this.#refreshFromRedis(
       async () => {
         const cachedRegistry = await this.#cache.all(this.#stores.names);
         for (const store of this.#stores.names)
@@ -162,7 +162,7 @@ class Registry implements ClusterRegistry {
       },
       (store) => this.#knownDefinitions.listForStore(store),
     );
-    await waitBriefly(this.#syncStores(this.#storesDueForRetry([...unread, ...behind])));
+    await waitBriefly(this.#syncStores(this.#listStoresDueForRetry([...unreadStores, ...behind])));
     const clustersByName = new Map<string, RegisteredCluster>();
     for (const name of Object.keys(this.#config.clusters))
       clustersByName.set(name, this.#findConfigured(name)!);
@@ -205,8 +205,11 @@ class Registry implements ClusterRegistry {
   /** Rejects a name that differs from an existing one only in Unicode normalization. */
   async #rejectLookAlike(name: string): Promise<void> {
     if (/^[ -~]*$/.test(name)) return;
-    const [twins] = findLookAlikeNames([name, ...(await this.list()).map((cluster) => cluster.name)]);
-    if (twins?.includes(name) === true) throw refusals.lookalikeNameError(name);
+    const [lookAlikeNames] = findLookAlikeNames([
+      name,
+      ...(await this.list()).map((cluster) => cluster.name),
+    ]);
+    if (lookAlikeNames?.includes(name) === true) throw refusals.lookalikeNameError(name);
   }
 
   async remove(name: string, expected?: number): Promise<void> {
@@ -239,10 +242,10 @@ class Registry implements ClusterRegistry {
     const entries = this.#knownDefinitions.all();
     const storeByName = new Map<string, string>();
     const duplicates = entries.flatMap(({ name, store }): RegistryProblem[] => {
-      const first = storeByName.get(name);
-      if (first === undefined) storeByName.set(name, store);
+      const firstStore = storeByName.get(name);
+      if (firstStore === undefined) storeByName.set(name, store);
       if (Object.hasOwn(this.#config.clusters, name)) return [refusals.shadowedProblem(name, store)];
-      return first === undefined ? [] : [refusals.duplicateProblem(name, store, first)];
+      return firstStore === undefined ? [] : [refusals.duplicateProblem(name, store, firstStore)];
     });
     return [
       ...[...this.#readProblems.values()].flat(),
@@ -319,10 +322,10 @@ class Registry implements ClusterRegistry {
    * so that a long outage does not delay every lookup.
    */
   async #searchStores(stores: readonly string[]): Promise<void> {
-    const dueStores = this.#storesDueForRetry(stores);
-    const failed = dueStores.filter((store) => this.#failedAt.has(store));
+    const dueStores = this.#listStoresDueForRetry(stores);
+    const failedStores = dueStores.filter((store) => this.#failedAt.has(store));
     const otherStores = dueStores.filter((store) => !this.#failedAt.has(store));
-    await Promise.all([this.#syncStores(otherStores), waitBriefly(this.#syncStores(failed))]);
+    await Promise.all([this.#syncStores(otherStores), waitBriefly(this.#syncStores(failedStores))]);
   }
 
   /** Never rejects. A store's error is recorded as one of its problems. */
@@ -356,7 +359,7 @@ class Registry implements ClusterRegistry {
     }
   }
 
-  #storesDueForRetry(stores: readonly string[]): string[] {
+  #listStoresDueForRetry(stores: readonly string[]): string[] {
     return stores.filter((store) => performance.now() - (this.#failedAt.get(store) ?? -Infinity) > RETRY_MS);
   }
 }

@@ -72,8 +72,8 @@ export async function resolveAttachments(
   const { name, attach = [], origin } = definition;
   if (origin === 'configuration') return attach;
   const files: string[] = [];
-  for (const each of attach) {
-    const file = await findSecret(secretsFolder, each, definition);
+  for (const attachment of attach) {
+    const file = await findSecret(secretsFolder, attachment, definition);
     if (!(await stat(file)).isFile()) throw unreadableSecretError(name, `a regular file at ${file}`);
     files.push(file);
   }

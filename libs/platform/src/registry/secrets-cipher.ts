@@ -53,14 +53,14 @@ export class SecretsCipher {
       invalidDefinitionError([{ path: ['attachments'], message }]);
     if (new Set(files.map(({ name }) => name)).size < files.length)
       throw invalidAttachmentsError('has two files with the same name.');
-    if (sum(files.map(({ content }) => Buffer.byteLength(content, 'base64'))) > MAX_ATTACHMENT_BYTES)
+    if (sumNumbers(files.map(({ content }) => Buffer.byteLength(content, 'base64'))) > MAX_ATTACHMENT_BYTES)
       throw invalidAttachmentsError(`has more than ${MAX_ATTACHMENT_BYTES / 1024} KiB in total.`);
     const attachments = files.map(({ name, content }) => {
       const bytes = Buffer.from(content, 'base64');
-      const encrypted = encryptForOwner(this.#ring, this.#ring.clusterIdOf(cluster), bytes);
-      return { name, size: bytes.length, encrypted };
+      const ciphertext = encryptForOwner(this.#ring, this.#ring.clusterIdOf(cluster), bytes);
+      return { name, size: bytes.length, encrypted: ciphertext };
     });
-    if (sum(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
+    if (sumNumbers(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
       throw invalidAttachmentsError(
         `has more than ${MAX_ENCRYPTED_BYTES / 1024} KiB in total after compression.`,
       );
@@ -76,18 +76,22 @@ export class SecretsCipher {
     const fields = CREDENTIAL_FIELDS.filter((field) => credentials[field] !== undefined);
     if (fields.length === 0 && attachments.length === 0) return {};
     const payload: SecretsPayload = {};
-    const add = (bytes: Uint8Array): string => {
+    const addToPayload = (bytes: Uint8Array): string => {
       const digest = hash('sha256', bytes, 'hex');
       payload[digest] = Buffer.from(bytes).toString('base64');
       return digest;
     };
     const storedSecrets: StoredSecrets = {
-      attachments: attachments.map(({ name, size, encrypted }) => ({ name, size, sha256: add(encrypted) })),
+      attachments: attachments.map(({ name, size, encrypted }) => ({
+        name,
+        size,
+        sha256: addToPayload(encrypted),
+      })),
     };
     if (fields.length > 0) {
       const { epoch } = this.#ring;
-      const key = this.#encryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
-      const sha256 = add(encryptForWriters(key, Buffer.from(JSON.stringify(credentials))));
+      const key = this.#buildEncryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
+      const sha256 = addToPayload(encryptForWriters(key, Buffer.from(JSON.stringify(credentials))));
       const certificateExpiresAt =
         credentials.cert && new X509Certificate(credentials.cert).validToDate.toISOString();
       storedSecrets.credentials = { fields, epoch, sha256, certificateExpiresAt };
@@ -99,13 +103,13 @@ export class SecretsCipher {
   decryptCredentials(definition: ClusterDefinition, payload: SecretsPayload): Credentials {
     const storedCredentials = definition.storedSecrets?.credentials;
     if (storedCredentials === undefined) return {};
-    const encrypted = readVerifiedSecret(definition, payload, storedCredentials.sha256);
+    const ciphertext = readVerifiedSecret(definition, payload, storedCredentials.sha256);
     // Credentials that were stored before the key file was configured have no extra secret.
     for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
       try {
         const plaintext = decryptForWriters(
-          this.#encryptionParams(definition, storedCredentials.epoch, extraSecret),
-          encrypted,
+          this.#buildEncryptionParams(definition, storedCredentials.epoch, extraSecret),
+          ciphertext,
         );
         return JSON.parse(Buffer.from(plaintext).toString()) as Credentials;
       } catch (error) {
@@ -128,7 +132,7 @@ export class SecretsCipher {
     }));
   }
 
-  #encryptionParams(
+  #buildEncryptionParams(
     definition: ClusterDefinition,
     epoch: number,
     extraSecret: string | undefined,
@@ -179,6 +183,6 @@ function unreadableCredentialsError(
   );
 }
 
-function sum(numbers: readonly number[]): number {
+function sumNumbers(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
 }

@@ -34,22 +34,29 @@ export async function splitDefinitionAndEncryptSecrets(
   cipher: SecretsCipher,
 ): Promise<PreparedDefinition> {
   const { credentials: givenCredentials, attachments: files, ...plainFields } = request;
-  const previous = tryParsePreviousDefinition(replaced);
+  const previousDefinition = tryParsePreviousDefinition(replaced);
   const oldPayload = readSecretsPayload(replaced);
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(request, author),
     givenCredentials,
-    previous && { definition: previous, decrypt: () => cipher.decryptCredentials(previous, oldPayload) },
+    previousDefinition && {
+      definition: previousDefinition,
+      decrypt: () => cipher.decryptCredentials(previousDefinition, oldPayload),
+    },
   );
   const attachments =
-    files === undefined && previous !== undefined
-      ? cipher.extractAttachments(previous, oldPayload)
+    files === undefined && previousDefinition !== undefined
+      ? cipher.extractAttachments(previousDefinition, oldPayload)
       : cipher.encryptAttachments(definition, files ?? []);
   const { storedSecrets, payload } = cipher.buildEncryptedPayload(definition, credentials, attachments);
   const input = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
   // Some rules concern the combination with kept attachments.
   parseDefinition(input, author);
-  return { input, payload, fallback: buildDefinitionForOlderReleases(input, author.secretsFolder, previous) };
+  return {
+    input,
+    payload,
+    fallback: buildDefinitionForOlderReleases(input, author.secretsFolder, previousDefinition),
+  };
 }
 
 /** A definition that this release cannot parse can still be replaced, but nothing of it is kept. */

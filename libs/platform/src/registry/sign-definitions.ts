@@ -57,9 +57,9 @@ export async function listUnsignedDefinitions(
   const unsignedDefinitions: UnsignedDefinition[] = [];
   for (const id of ids) {
     const storedDefinition = await readClusterDefinition(clusterById(store, ring, id));
-    const unsigned =
+    const unsignedDefinition =
       storedDefinition === undefined ? undefined : toUnsignedDefinition(storedDefinition, ring, keys);
-    if (unsigned !== undefined) unsignedDefinitions.push(unsigned);
+    if (unsignedDefinition !== undefined) unsignedDefinitions.push(unsignedDefinition);
   }
   return unsignedDefinitions.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -72,8 +72,12 @@ function toUnsignedDefinition(
   if (rawEnvelope === undefined || readSignedVersion(ring, name, rawEnvelope, keys) !== undefined)
     return undefined;
   try {
-    const { data: reach } = reviewedFieldsSchema.safeParse(verifyAndReadDefinition(ring, name, rawEnvelope));
-    return reach === undefined ? undefined : { name, number, created, reach, rawEnvelope };
+    const { data: reviewedFields } = reviewedFieldsSchema.safeParse(
+      verifyAndReadDefinition(ring, name, rawEnvelope),
+    );
+    return reviewedFields === undefined
+      ? undefined
+      : { name, number, created, reach: reviewedFields, rawEnvelope };
   } catch (error) {
     // It needs a newer key epoch, so only a holder of that key can sign it.
     if (!(error instanceof KlosetStoreError)) throw error;

@@ -9,7 +9,7 @@ import {
   issueMaintenanceCredential,
   issueWriterCredential,
   openStore,
-  ownerRing,
+  createOwnerRing,
   readClusterDefinition,
   writeClusterDefinition,
 } from '@etcd-kloset/kloset';
@@ -99,7 +99,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     expect(() => maintenanceCipher.decryptCredentials(saved, payload)).toThrow('maintenance key');
     const { encrypted } = (await read()).attachments[0]!;
     expect(() => decryptForOwner(cluster.ring, cluster.id, encrypted, 'a')).toThrow("owner's key");
-    const plain = decryptForOwner(ownerRing(place.main.bundle), cluster.id, encrypted, 'a');
+    const plain = decryptForOwner(createOwnerRing(place.main.bundle), cluster.id, encrypted, 'a');
     expect(Buffer.from(plain).toString()).toBe('the CA key');
   });
 

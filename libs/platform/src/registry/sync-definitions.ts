@@ -29,18 +29,18 @@ export async function syncDefinitionsFromStore(
   warn: (sentence: string) => void,
 ): Promise<readonly RegistryProblem[]> {
   const store = openedStore.config.name;
-  const copied = await readCachedEntries(store, copy, warn);
+  const cachedEntries = await readCachedEntries(store, copy, warn);
   const rememberedEntries = new Map(knownDefinitions.listForStore(store).map((entry) => [entry.name, entry]));
   const { entries, problems } = await readStoreDefinitions(openedStore);
   const entriesByName = new Map(entries.map((entry) => [entry.name, entry]));
 
   // A higher cached version means either a concurrent write or a restored store. Reading again decides which.
-  const doubtful = new Set(
-    [...rememberedEntries.values(), ...(copied?.values() ?? [])].flatMap(({ name, version }) =>
+  const suspectNames = new Set(
+    [...rememberedEntries.values(), ...(cachedEntries?.values() ?? [])].flatMap(({ name, version }) =>
       version > (entriesByName.get(name)?.version ?? -1) ? [name] : [],
     ),
   );
-  for (const name of doubtful) {
+  for (const name of suspectNames) {
     const { entry } = await rereadClusterEntry(openedStore, name);
     if (entry === undefined) entriesByName.delete(name);
     else entriesByName.set(name, entry);
@@ -53,9 +53,9 @@ export async function syncDefinitionsFromStore(
     if (entry === undefined) knownDefinitions.delete(store, name);
     else knownDefinitions.set(entry);
   }
-  if (copied !== undefined) {
+  if (cachedEntries !== undefined) {
     try {
-      await updateRedisCache(copy, copied, entriesByName);
+      await updateRedisCache(copy, cachedEntries, entriesByName);
       await copy.markRead(store);
     } catch (error) {
       warnAboutRedis(error, store, warn);
@@ -129,7 +129,7 @@ export async function readClusterEntry(
   store: string,
   cluster: Cluster,
 ): Promise<{ entry?: RegistryEntry; problem?: RegistryProblem }> {
-  const unreadableProblem = (name: string | undefined, reason: string): RegistryProblem => ({
+  const buildUnreadableProblem = (name: string | undefined, reason: string): RegistryProblem => ({
     kind: 'unreadable',
     store,
     cluster: name,
@@ -138,24 +138,25 @@ export async function readClusterEntry(
   try {
     const storedDefinition = await readClusterDefinition(cluster);
     if (storedDefinition === undefined) return {};
-    const { name, number, definition, removed, unreadable: newerUnreadable } = storedDefinition;
+    const { name, number, definition, removed: isRemoved, unreadable: newerUnreadable } = storedDefinition;
     const problem =
       newerUnreadable.length === 0
         ? undefined
-        : unreadableProblem(
+        : buildUnreadableProblem(
             name,
             `configuration ${newerUnreadable.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
           );
     // A CLI backup stores only the cluster's name, without a definition.
-    if (!removed && definition === undefined) return { problem };
-    const last = removed ? await readClusterDefinition(cluster, number) : undefined;
-    const labels = last === undefined ? {} : { labels: readLabels(last.definition) };
+    if (!isRemoved && definition === undefined) return { problem };
+    const previousDefinition = isRemoved ? await readClusterDefinition(cluster, number) : undefined;
+    const labels =
+      previousDefinition === undefined ? {} : { labels: readLabels(previousDefinition.definition) };
     return {
       entry: { store, name, version: number, sealed: withoutPayload(definition), ...labels },
       problem,
     };
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
-    return { problem: unreadableProblem(undefined, describeError(error)) };
+    return { problem: buildUnreadableProblem(undefined, describeError(error)) };
   }
 }

@@ -69,11 +69,11 @@ export class KnownDefinitions {
    * removal, takes precedence.
    */
   isCopy({ store, name, sealed }: RegistryEntry): boolean {
-    const home = readOriginalStoreName(sealed);
-    if (home === store) return false;
+    const originalStore = readOriginalStoreName(sealed);
+    if (originalStore === store) return false;
     const sources = this.#sources(store);
-    const homeStore = home === undefined ? undefined : this.#stores.get(home);
-    if (homeStore !== undefined) return homeStore.has(name) || sources.includes(home!);
+    const homeStore = originalStore === undefined ? undefined : this.#stores.get(originalStore);
+    if (homeStore !== undefined) return homeStore.has(name) || sources.includes(originalStore!);
     // The home store has been renamed in the configuration.
     return sources.some(
       (source) => this.#stores.get(source)?.has(name) === true && !this.#sources(source).includes(store),
@@ -107,8 +107,8 @@ export class OpenedDefinitions {
   async open(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
     const field = toCacheField(entry);
     const text = encodeEntry(entry);
-    const before = this.#openedDefinitions.get(field);
-    const result = before?.text === text ? before.result : await this.#verify(entry);
+    const previousDefinition = this.#openedDefinitions.get(field);
+    const result = previousDefinition?.text === text ? previousDefinition.result : await this.#verify(entry);
     this.#openedDefinitions.set(field, { text, result });
     return 'kind' in result ? undefined : result;
   }
@@ -127,9 +127,11 @@ export class OpenedDefinitions {
   /** The recorded problems of the entries that have not changed since they were opened. */
   problems(entries: readonly RegistryEntry[]): RegistryProblem[] {
     return entries.flatMap((entry) => {
-      const before = this.#openedDefinitions.get(toCacheField(entry));
-      return before !== undefined && before.text === encodeEntry(entry) && 'kind' in before.result
-        ? [before.result]
+      const openedDefinition = this.#openedDefinitions.get(toCacheField(entry));
+      return openedDefinition !== undefined &&
+        openedDefinition.text === encodeEntry(entry) &&
+        'kind' in openedDefinition.result
+        ? [openedDefinition.result]
         : [];
     });
   }
@@ -137,17 +139,17 @@ export class OpenedDefinitions {
   async #verify(entry: RegistryEntry): Promise<RegisteredCluster | RegistryProblem> {
     const ring = await this.#stores.keyOf(entry.store);
     const { name, version, sealed } = entry;
-    const signedFor = readSignedVersion(ring, name, sealed, this.#keys.known);
-    if (!this.#keys.isRequired) return verifyEntryWithStoreKey(ring, entry, signedFor !== undefined);
-    if (signedFor === undefined)
-      return ignoredDefinitionProblem(
+    const signedVersion = readSignedVersion(ring, name, sealed, this.#keys.known);
+    if (!this.#keys.isRequired) return verifyEntryWithStoreKey(ring, entry, signedVersion !== undefined);
+    if (signedVersion === undefined)
+      return buildIgnoredDefinitionProblem(
         entry,
         'the API did not sign it. Review and sign it with `etcd-kloset services sign`.',
       );
-    if (signedFor !== version && !(await this.#isRewrittenByBackup(entry, signedFor)))
-      return ignoredDefinitionProblem(
+    if (signedVersion !== version && !(await this.#isRewrittenByBackup(entry, signedVersion)))
+      return buildIgnoredDefinitionProblem(
         entry,
-        `its older version ${signedFor} was replayed over a newer one. Register the cluster again.`,
+        `its older version ${signedVersion} was replayed over a newer one. Register the cluster again.`,
       );
     return parseRegistryEntry(entry, readUnverifiedDefinition(sealed), true);
   }
@@ -166,11 +168,11 @@ function verifyEntryWithStoreKey(
   try {
     const definitionInput = verifyAndReadDefinition(ring, entry.name, entry.sealed);
     if (definitionInput === undefined)
-      return ignoredDefinitionProblem(entry, 'it was not signed with a key of the store.');
+      return buildIgnoredDefinitionProblem(entry, 'it was not signed with a key of the store.');
     return parseRegistryEntry(entry, definitionInput, isSigned);
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    return ignoredDefinitionProblem(entry, describeError(error));
+    return buildIgnoredDefinitionProblem(entry, describeError(error));
   }
 }
 
@@ -183,16 +185,17 @@ function parseRegistryEntry(
   const secretsFolder = readSecretsFolder(sealed);
   try {
     const definition = parseDefinition(definitionInput, { secretsFolder });
-    if (definition.name !== name) return ignoredDefinitionProblem(entry, 'it belongs to another cluster.');
+    if (definition.name !== name)
+      return buildIgnoredDefinitionProblem(entry, 'it belongs to another cluster.');
     // Use the current store name, because the store may have been renamed in the configuration.
     return { ...definition, store, version, secretsFolder, isSigned };
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    return ignoredDefinitionProblem(entry, describeError(error));
+    return buildIgnoredDefinitionProblem(entry, describeError(error));
   }
 }
 
-function ignoredDefinitionProblem({ store, name }: RegistryEntry, reason: string): RegistryProblem {
+function buildIgnoredDefinitionProblem({ store, name }: RegistryEntry, reason: string): RegistryProblem {
   return {
     kind: 'unreadable',
     store,

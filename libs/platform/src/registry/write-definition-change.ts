@@ -67,13 +67,13 @@ export async function writeDefinitionChange(
       if (change === 'removed' || preparedChange === undefined) return undefined;
       const { author } = change;
       const isSigning = keys.signing !== undefined && author.isSigned !== false;
-      const signing = isSigning ? { key: keys.signing, number } : undefined;
+      const signingOptions = isSigning ? { key: keys.signing, number } : undefined;
       envelope = buildSignedEnvelope(
         ring,
         name,
         preparedChange.input,
         author,
-        signing,
+        signingOptions,
         preparedChange.fallback,
       );
       return { ...envelope, payload: preparedChange.payload };
@@ -103,7 +103,7 @@ async function isAuthenticDefinition(
 ): Promise<boolean> {
   const { ring } = cluster;
   if (!keys.isRequired) return verifyAndReadDefinition(ring, name, rawEnvelope) !== undefined;
-  const signedFor = readSignedVersion(ring, name, rawEnvelope, keys.known);
-  if (signedFor === undefined || signedFor === version) return signedFor !== undefined;
-  return isRewrittenByBackup(cluster, { version, sealed: rawEnvelope }, signedFor, keys);
+  const signedVersion = readSignedVersion(ring, name, rawEnvelope, keys.known);
+  if (signedVersion === undefined || signedVersion === version) return signedVersion !== undefined;
+  return isRewrittenByBackup(cluster, { version, sealed: rawEnvelope }, signedVersion, keys);
 }

@@ -8,11 +8,11 @@ import {
   planForget,
   type RetentionRules,
   type SnapshotSummary,
-  timeOfId,
+  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
-import { shortestInterval } from '../config/definition-schema.ts';
+import { computeShortestInterval } from '../config/definition-schema.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 import { hasLabels } from '../auth/authorize.ts';
 
@@ -49,11 +49,19 @@ export async function planRetention(
   const rules = selectRetentionRules(context.config, store, definition);
   if (rules === undefined) return undefined;
   const schedule = definition?.store === store ? definition.schedule : undefined;
-  const every = schedule === undefined ? undefined : shortestInterval(schedule);
-  const plan = await planForget(cluster, { rules, every, signal });
-  const pendingIds = await findPendingReplication(context, { store, definition, every }, plan, signal);
+  const intervalMs = schedule === undefined ? undefined : computeShortestInterval(schedule);
+  const plan = await planForget(cluster, { rules, every: intervalMs, signal });
+  const pendingIds = await findPendingReplication(
+    context,
+    { store, definition, every: intervalMs },
+    plan,
+    signal,
+  );
   if (pendingIds.size === 0) return { rules, plan };
-  return { rules, plan: await planForget(cluster, { rules, every, wantedElsewhere: pendingIds, signal }) };
+  return {
+    rules,
+    plan: await planForget(cluster, { rules, every: intervalMs, wantedElsewhere: pendingIds, signal }),
+  };
 }
 
 /**
@@ -78,22 +86,24 @@ async function findPendingReplication(
   const expiringIds = decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (expiringIds.length === 0) return pendingIds;
   for (const target of config.stores[store]!.replicateTo) {
-    const inTarget = new Map<string, Candidate>();
+    const targetSnapshots = new Map<string, Candidate>();
     const { storage } = await stores.openWithoutKey(target);
     for await (const { name, modified } of storage.list(`${clusterPrefix(cluster.id)}snapshots/`, {
       signal,
     })) {
       const { id } = parseObjectName(name);
       // Its proof cannot be read without a key.
-      inTarget.set(id, { id, time: timeOfId(id), arrived: modified, worth: 1 });
+      targetSnapshots.set(id, { id, time: parseIdTime(id), arrived: modified, worth: 1 });
     }
-    const missing = expiringIds.filter((id) => !inTarget.has(id));
-    if (missing.length === 0) continue;
+    const missingIds = expiringIds.filter((id) => !targetSnapshots.has(id));
+    if (missingIds.length === 0) continue;
     const rules = selectRetentionRules(config, target, definition);
-    for (const { snapshot } of decisions) inTarget.set(snapshot.id, toRetentionCandidate(snapshot));
+    for (const { snapshot } of decisions) targetSnapshots.set(snapshot.id, toRetentionCandidate(snapshot));
     const keptInTarget =
-      rules === undefined ? undefined : chooseSnapshotsToKeep([...inTarget.values()], rules, { every });
-    for (const id of missing) if (keptInTarget?.has(id) !== false) pendingIds.add(id);
+      rules === undefined
+        ? undefined
+        : chooseSnapshotsToKeep([...targetSnapshots.values()], rules, { every });
+    for (const id of missingIds) if (keptInTarget?.has(id) !== false) pendingIds.add(id);
   }
   return pendingIds;
 }

@@ -71,7 +71,7 @@ export function createShutdownController(drainMs: number): Stop {
 }
 
 /** Resolves when the signal is aborted, at once when it is already. */
-export async function whenAborted(signal: AbortSignal): Promise<void> {
+export async function waitForAbort(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
 }

@@ -17,7 +17,7 @@ import { readWebhookSecrets } from '../notifications/channel-settings.ts';
 import { resolveConnection } from '../registry/resolve-connection.ts';
 import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
-import { redisTlsOptions } from './create-boot.ts';
+import { buildRedisTlsOptions } from './create-boot.ts';
 
 export { configurationFrom, loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
@@ -119,7 +119,7 @@ async function checkRedis({ redis: redisConfig }: Configuration): Promise<void> 
   const redis = connectRedis({
     url,
     prefix,
-    ...redisTlsOptions(redisConfig),
+    ...buildRedisTlsOptions(redisConfig),
     failFast: true,
     onError: (error) => (firstError ??= error),
   });

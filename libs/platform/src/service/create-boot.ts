@@ -37,14 +37,14 @@ export async function createServiceInfrastructure({
   env = {},
   ...options
 }: CreateBootOptions): Promise<Boot> {
-  const live = new LiveConfiguration(initial);
-  const config = live.view;
+  const liveConfiguration = new LiveConfiguration(initial);
+  const config = liveConfiguration.view;
   const definitionKeys = readDefinitionKeys(service, config);
   const log = options.log ?? createLogger({ service, level: config.log.level });
   log.debug('The configuration.', { config: describeConfiguration(config) });
   const telemetry = await startTelemetry(service, env, log);
   const { metrics } = telemetry;
-  const connect = (failFast: boolean): RedisHandle => {
+  const openRedis = (failFast: boolean): RedisHandle => {
     const { url, urlFile, prefix } = config.redis;
     const readUrl = urlFile === undefined ? undefined : () => readSecretSync(urlFile, 'redis.urlFile');
     const { source } = config.events;
@@ -54,12 +54,12 @@ export async function createServiceInfrastructure({
       prefix,
       source,
       name: service,
-      ...redisTlsOptions(config.redis),
+      ...buildRedisTlsOptions(config.redis),
     };
     return connectWithLogging(log, (onError) => connectRedis({ ...connectionOptions, failFast, onError }));
   };
-  const redis = connect(false);
-  let fastRedis = runsApi(service) ? connect(true) : undefined;
+  const redis = openRedis(false);
+  let fastRedis = runsApi(service) ? openRedis(true) : undefined;
   const stores = createStorePool({
     stores: config.stores,
     giveUpAfterMs: config.limits.storeGiveUp,
@@ -80,14 +80,14 @@ export async function createServiceInfrastructure({
   return {
     service,
     config,
-    live,
+    live: liveConfiguration,
     log,
     telemetry,
     metrics,
     health,
     redis,
     get fastRedis() {
-      return (fastRedis ??= connect(true));
+      return (fastRedis ??= openRedis(true));
     },
     stores,
     registry,
@@ -105,7 +105,7 @@ function toCacheOptions({ cacheFolder, cacheBytes }: Configuration['limits']): S
 }
 
 /** The TLS files are read for each connection, so that renewed certificates take effect. */
-export function redisTlsOptions({ tls }: Configuration['redis']): Pick<ConnectRedisOptions, 'tls'> {
+export function buildRedisTlsOptions({ tls }: Configuration['redis']): Pick<ConnectRedisOptions, 'tls'> {
   if (tls === undefined) return {};
   const { serverName, insecureSkipVerify } = tls;
   const readPem = (key: 'caFile' | 'certFile' | 'keyFile'): string | undefined =>

@@ -34,13 +34,13 @@ export function registerReadinessChecks(
         : Promise.resolve(undefined),
     { critical: true, freshMs: 0 },
   );
-  health.readiness('redis', redisCheck(redis, config.redis.allowNoPersistence), {
+  health.readiness('redis', createRedisCheck(redis, config.redis.allowNoPersistence), {
     critical: true,
     freshMs: REDIS_FRESH_MS,
   });
   const fileNames = createSecretPathRedactor(config);
   for (const name of listUsedStores(boot)) {
-    health.readiness(`store ${name}`, storeCheck(stores, name, fileNames), {
+    health.readiness(`store ${name}`, createStoreCheck(stores, name, fileNames), {
       critical: config.ops.requiredStores.includes(name),
       timeoutMs: STORE_TIMEOUT_MS,
       freshMs: STORE_FRESH_MS,
@@ -100,15 +100,15 @@ function withReplicationSources(
 }
 
 /** Checks that Redis answers, accepts writes, and is configured not to lose jobs. */
-function redisCheck(redis: RedisHandle, allowNoPersistence: boolean): HealthCheck {
+function createRedisCheck(redis: RedisHandle, allowNoPersistence: boolean): HealthCheck {
   return async () => {
     // A command would wait for Redis to come back.
     if (redis.client.status !== 'ready') {
       throw new JobsError('redis.unreachable', 'Redis does not answer.', { retryable: true });
     }
-    const from = performance.now();
+    const startedAt = performance.now();
     await orRedisError(redis.client.exists(keys.registry(redis.prefix)));
-    const ms = Math.round(performance.now() - from);
+    const elapsedMs = Math.round(performance.now() - startedAt);
     try {
       await assertRedisPolicy(redis.client, { allowNoPersistence });
     } catch (error) {
@@ -117,7 +117,7 @@ function redisCheck(redis: RedisHandle, allowNoPersistence: boolean): HealthChec
       throw error;
     }
     await probeRedisWrite(redis);
-    return { ms };
+    return { ms: elapsedMs };
   };
 }
 
@@ -129,7 +129,7 @@ export async function probeRedisWrite({ client, prefix }: RedisHandle): Promise<
 /**
  * Checks that a store answers. @param fileNames hides secret paths, because the health routes need no API key
  */
-export function storeCheck(
+export function createStoreCheck(
   stores: Pick<StorePool, 'health'>,
   name: string,
   fileNames: Pick<FileNames, 'hide'>,

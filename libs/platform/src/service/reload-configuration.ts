@@ -22,12 +22,12 @@ export function reloadOnChange(
 
   async function reload(isRequested: boolean): Promise<void> {
     try {
-      const next = await load();
-      if (!config.isFileEmpty) requireNonEmptyConfigurationFile(next);
-      const { changed, needsRestart } = live.replace(next);
+      const nextConfiguration = await load();
+      if (!config.isFileEmpty) requireNonEmptyConfigurationFile(nextConfiguration);
+      const { changed, needsRestart } = live.replace(nextConfiguration);
       if (changed || isRequested || live.rejection !== undefined)
         log.info('The configuration was reloaded.', { changed });
-      if (changed) logConfigurationWarnings(next, log);
+      if (changed) logConfigurationWarnings(nextConfiguration, log);
       if (needsRestart.length > 0)
         log.warn('Some changes to the configuration need a restart.', { sections: needsRestart });
       live.rejection = undefined;
@@ -50,11 +50,11 @@ export function reloadOnChange(
     }
   }
 
-  const inTurn = createLimiter(1);
-  const polling = setInterval(() => void inTurn(() => reloadIfChanged(false)), POLL_MS).unref();
-  stop.asked.addEventListener('abort', () => clearInterval(polling));
+  const runSerially = createLimiter(1);
+  const pollTimer = setInterval(() => void runSerially(() => reloadIfChanged(false)), POLL_MS).unref();
+  stop.asked.addEventListener('abort', () => clearInterval(pollTimer));
   metrics.reloadFailed.observe(() => [{ value: Number(live.rejection !== undefined), labels: {} }]);
-  return () => void inTurn(() => reloadIfChanged(true));
+  return () => void runSerially(() => reloadIfChanged(true));
 }
 
 /** A text that changes with the file. Undefined without a file, and for a pipe, which can be read only once. */

@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { constants } from 'node:os';
 import { describeError, isKlosetError, printable } from '@etcd-kloset/errors';
 import { loadConfiguration } from '../config/load-configuration.ts';
-import { type Boot, type ServiceName, whenAborted } from './boot.ts';
+import { type Boot, type ServiceName, waitForAbort } from './boot.ts';
 import { createServiceInfrastructure } from './create-boot.ts';
 import { reloadOnChange } from './reload-configuration.ts';
 import {
@@ -52,7 +52,7 @@ async function bootAndServe(
   const { argv = process.argv.slice(2), env = process.env, createApplication, graceMs } = options;
   const { config: file, help } = parseArguments(argv);
   if (help) {
-    process.stdout.write(usage(service));
+    process.stdout.write(formatUsage(service));
     return 0;
   }
   countBuffersAsHeap();
@@ -74,7 +74,7 @@ export async function serveUntilStopped(boot: Boot, runningService: RunningServi
   // With NODE_COMPILE_CACHE, Node writes the cache only at a normal exit, which a killed service never
   // reaches.
   flushCompileCache();
-  await whenAborted(boot.stop.asked);
+  await waitForAbort(boot.stop.asked);
   await runningService.stop();
   boot.log.info('Ended.');
 }
@@ -110,7 +110,7 @@ export function parseArguments(argv: readonly string[]): Arguments {
   }
 }
 
-export function usage(service: ServiceName): string {
+export function formatUsage(service: ServiceName): string {
   return `Usage: ${service} [--config FILE]
 
   -c, --config FILE   default: ETCD_KLOSET_CONFIG, else ./etcd-kloset.yaml or

@@ -5,7 +5,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { withTimeout } from '@etcd-kloset/timing';
 import { type OpsServer, startOpsServer } from '../health/ops-server.ts';
 import { createNestLogger } from '../logs/logger.ts';
-import { type Boot, type ServiceName, whenAborted } from './boot.ts';
+import { type Boot, type ServiceName, waitForAbort } from './boot.ts';
 import { PlatformError } from '../errors.ts';
 
 /** Creates a service's Nest module for a process. */
@@ -53,11 +53,14 @@ export async function startService(
     ops = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
     log.info('Health and metrics are served.', { host: config.ops.host, port: ops.port });
     await requireSameKeys(boot);
-    let interim: Pick<RunningService, 'stop'> | undefined;
-    const timer = setTimeout(() => (interim = createApplication.whileWaitingForRedis?.(boot)), SAY_EACH_MS);
+    let interimService: Pick<RunningService, 'stop'> | undefined;
+    const timer = setTimeout(
+      () => (interimService = createApplication.whileWaitingForRedis?.(boot)),
+      SAY_EACH_MS,
+    );
     const isRedisReady = await waitForRedis(boot).finally(() => {
       clearTimeout(timer);
-      return interim?.stop();
+      return interimService?.stop();
     });
     if (isRedisReady) app = await createApplication(moduleFactory(boot), boot);
     return { app, ops, stop };
@@ -116,10 +119,10 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
     reason = toRedisError(error) ?? error;
   };
   redis.client.on('error', recordReason);
-  const first = setTimeout(logWaiting, TRY_EACH_MS);
-  const each = setInterval(logWaiting, SAY_EACH_MS);
+  const firstLogTimer = setTimeout(logWaiting, TRY_EACH_MS);
+  const repeatLogTimer = setInterval(logWaiting, SAY_EACH_MS);
   try {
-    const stopOutcome = whenAborted(stop.asked).then(() => 'ended' as const);
+    const stopOutcome = waitForAbort(stop.asked).then(() => 'ended' as const);
     for (;;) {
       const probeResult = await Promise.race([stopOutcome, probeRedis(boot)]);
       if (probeResult === 'good' || probeResult === 'ended') return probeResult === 'good';
@@ -127,8 +130,8 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
       await Promise.race([stopOutcome, sleep(TRY_EACH_MS)]);
     }
   } finally {
-    clearTimeout(first);
-    clearInterval(each);
+    clearTimeout(firstLogTimer);
+    clearInterval(repeatLogTimer);
     redis.client.off('error', recordReason);
   }
 }
@@ -183,8 +186,9 @@ export async function requireSameKeys({
   const names = [...new Set(pairs.flat())];
   const ids = new Map(await Promise.all(names.map(async (name) => [name, await readStoreId(name)] as const)));
   for (const [name, target] of pairs) {
-    const [from, to] = [ids.get(name), ids.get(target)];
-    if (from !== undefined && to !== undefined && from !== to) throw differentKeysError(name, target);
+    const [sourceId, targetId] = [ids.get(name), ids.get(target)];
+    if (sourceId !== undefined && targetId !== undefined && sourceId !== targetId)
+      throw differentKeysError(name, target);
   }
 }
 

@@ -77,13 +77,13 @@ export function logStartup({ service, config, log }: Pick<Boot, 'service' | 'con
  * its own subfolder.
  */
 function warnAboutUnrestrictedAdminKeys({ api }: Configuration, log: Boot['log']): void {
-  const wide = api.keys.filter(
+  const unrestrictedKeys = api.keys.filter(
     ({ role, clusters, secretsFolder }) =>
       listRoles({ role }).includes('admin') && clusters !== undefined && secretsFolder === undefined,
   );
-  if (wide.length === 0) return;
+  if (unrestrictedKeys.length === 0) return;
   log.warn('Some admin API keys are limited by labels, but can still use the secret files of all clusters.', {
-    names: wide.map(({ name }) => name),
+    names: unrestrictedKeys.map(({ name }) => name),
     advice:
       'Set secretsFolder for each of these keys in api.keys, to give it its own subfolder of secrets.folder.',
   });

@@ -3,6 +3,6 @@ import { type StoreConfig } from '../config/configuration.ts';
 import { s3Credentials } from './store-keys-and-credentials.ts';
 
 /** Returns the options that open the storage of a store with the credentials in its configuration. */
-export function configuredStorageOptions({ name, s3 }: StoreConfig): OpenOptions {
+export function buildConfiguredStorageOptions({ name, s3 }: StoreConfig): OpenOptions {
   return { s3Credentials: s3 === undefined ? undefined : () => s3Credentials({ name, ...s3 }) };
 }

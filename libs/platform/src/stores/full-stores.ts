@@ -33,7 +33,7 @@ export class FullStores {
   }
 
   async get(store: string): Promise<FullStore | undefined> {
-    const { reason, bytes } = await orRedisError(this.#redis.client.hgetall(this.#key(store)));
+    const { reason, bytes } = await orRedisError(this.#redis.client.hgetall(this.#buildKey(store)));
     return reason === undefined ? undefined : { error: parseFailedReason(reason), bytes: Number(bytes) };
   }
 
@@ -41,7 +41,7 @@ export class FullStores {
   async markFull(store: string, cause: unknown, bytes = 0): Promise<void> {
     const error = toJobFailure(cause);
     const args = [formatFailure(error), bytes, MARKER_MS];
-    if ((await runScript(this.#redis.client, MARK, this.#key(store), args)) === 0)
+    if ((await runScript(this.#redis.client, MARK, this.#buildKey(store), args)) === 0)
       await emitEvent(this.#redis, 'store.full', { store, error });
   }
 
@@ -55,11 +55,11 @@ export class FullStores {
       if (isStorageError(error) && error.code === 'storage.full') return;
       throw error;
     }
-    if ((await orRedisError(this.#redis.client.del(this.#key(store)))) === 1)
+    if ((await orRedisError(this.#redis.client.del(this.#buildKey(store)))) === 1)
       await emitEvent(this.#redis, 'store.writable', { store });
   }
 
-  #key(store: string): string {
+  #buildKey(store: string): string {
     return keys.fullStore(this.#redis.prefix, store);
   }
 }

@@ -26,7 +26,7 @@ type ReportRequest = (operation: StoreOperation, ms: number, error?: unknown, by
  * Wraps a storage to report each request. Aborted requests are not reported, because they say nothing about
  * the store.
  */
-export function observedStorage(storage: Storage, report: ReportRequest): Storage {
+export function createObservedStorage(storage: Storage, report: ReportRequest): Storage {
   async function timeRequest<T>(
     operation: StoreOperation,
     options: RequestOptions,
@@ -46,26 +46,28 @@ export function observedStorage(storage: Storage, report: ReportRequest): Storag
 
   async function* list(prefix: string, options?: ListOptions): AsyncGenerator<ObjectInfo> {
     const objects = storage.list(prefix, options)[Symbol.asyncIterator]();
-    let ms = 0;
+    let elapsedMs = 0;
     const state = { failed: false };
-    const next = async (): Promise<IteratorResult<ObjectInfo>> => {
+    const readNextObject = async (): Promise<IteratorResult<ObjectInfo>> => {
       const startedAt = performance.now();
       try {
         return await objects.next();
       } catch (error) {
         state.failed = true;
-        if (options?.signal?.aborted !== true) report('list', ms + performance.now() - startedAt, error);
+        if (options?.signal?.aborted !== true)
+          report('list', elapsedMs + performance.now() - startedAt, error);
         throw error;
       } finally {
-        ms += performance.now() - startedAt;
+        elapsedMs += performance.now() - startedAt;
       }
     };
     try {
-      for (let step = await next(); step.done !== true; step = await next()) yield step.value;
+      for (let step = await readNextObject(); step.done !== true; step = await readNextObject())
+        yield step.value;
     } finally {
       // This also runs when the consumer stops early.
       if (!state.failed) {
-        report('list', ms);
+        report('list', elapsedMs);
         await objects.return?.();
       }
     }

@@ -16,9 +16,9 @@ import { describeError } from '@etcd-kloset/errors';
 import { withTimeout } from '@etcd-kloset/timing';
 import { type StoreConfig } from '../config/configuration.ts';
 import { PlatformError } from '../errors.ts';
-import { observedStorage } from './observed-storage.ts';
-import { reopeningStorage } from './reopening-storage.ts';
-import { configuredStorageOptions } from './configured-storage.ts';
+import { createObservedStorage } from './observed-storage.ts';
+import { createReopeningStorage } from './reopening-storage.ts';
+import { buildConfiguredStorageOptions } from './configured-storage.ts';
 import { StoreKeys } from './store-keys-and-credentials.ts';
 import { type OpenedStore, type StoreNeed, type StorePoolOptions } from './store-pool.ts';
 
@@ -60,8 +60,8 @@ export class PooledStore {
     this.#id = config.id;
     this.#giveUpAfterMs = giveUpAfterMs;
     this.#keys = new StoreKeys(config, warn);
-    this.#observed = observedStorage(
-      reopeningStorage(
+    this.#observed = createObservedStorage(
+      createReopeningStorage(
         redactUrl(config.url),
         () => this.#openStorage(),
         (error) => {
@@ -95,12 +95,12 @@ export class PooledStore {
   }
 
   async openWithoutKey(): Promise<Store> {
-    const ownOpening = (this.#opening ??= this.#openStore(this.#retrying));
+    const openPromise = (this.#opening ??= this.#openStore(this.#retrying));
     try {
-      return await this.#withTimeout(ownOpening);
+      return await this.#withTimeout(openPromise);
     } catch (error) {
       // Keep waiting on an attempt that hangs instead of starting another, because it may still succeed.
-      if (this.#opening === ownOpening && !isHanging(error)) this.#opening = undefined;
+      if (this.#opening === openPromise && !isHanging(error)) this.#opening = undefined;
       throw error;
     }
   }
@@ -137,7 +137,7 @@ export class PooledStore {
   }
 
   async #openStorage(): Promise<Storage> {
-    const storage = await openStorage(this.config.url, configuredStorageOptions(this.config));
+    const storage = await openStorage(this.config.url, buildConfiguredStorageOptions(this.config));
     if (this.#id === undefined) return storage;
     try {
       await this.#openStore(storage);

@@ -26,12 +26,12 @@ const UNKNOWN = { durableFolders: false, exclusivePut: false, readOnlyObjects: f
  * @param url for messages
  * @param onCloseFailed called if a lost storage cannot be closed
  */
-export function reopeningStorage(
+export function createReopeningStorage(
   url: string,
   open: () => Promise<Storage>,
   onCloseFailed: (error: unknown) => void,
 ): Storage {
-  let opening: Promise<Storage> | undefined;
+  let storagePromise: Promise<Storage> | undefined;
   let openedStorage: Storage | undefined;
   let isClosed = false;
   /** The requests in flight, which `close` waits for. */
@@ -39,11 +39,11 @@ export function reopeningStorage(
 
   async function getOrOpenStorage(): Promise<Storage> {
     if (isClosed) throw new StorageError('storage.closed', `The store ${url} is closed.`);
-    const ownOpening = (opening ??= open());
+    const openPromise = (storagePromise ??= open());
     try {
-      return (openedStorage = await ownOpening);
+      return (openedStorage = await openPromise);
     } catch (error) {
-      if (opening === ownOpening) opening = undefined;
+      if (storagePromise === openPromise) storagePromise = undefined;
       throw error;
     }
   }
@@ -56,7 +56,7 @@ export function reopeningStorage(
       !CONNECTION_LOST_CODES.includes(error.code)
     )
       return;
-    opening = openedStorage = undefined;
+    storagePromise = openedStorage = undefined;
     // Close it in the background, because closing waits for its requests.
     storage.close().catch(onCloseFailed);
   }
@@ -99,10 +99,10 @@ export function reopeningStorage(
       async close() {
         isClosed = true;
         await Promise.allSettled(underWay);
-        const last = opening;
-        opening = openedStorage = undefined;
+        const lastOpening = storagePromise;
+        storagePromise = openedStorage = undefined;
         // One that cannot be opened needs no closing.
-        const storage = await last?.catch(() => undefined);
+        const storage = await lastOpening?.catch(() => undefined);
         await storage?.close();
       },
     },

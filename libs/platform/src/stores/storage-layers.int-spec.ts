@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { conformanceChecks, runCheck, type StoragePlace } from '@etcd-kloset/storage/conformance';
-import { observedStorage } from './observed-storage.ts';
-import { reopeningStorage } from './reopening-storage.ts';
+import { createObservedStorage } from './observed-storage.ts';
+import { createReopeningStorage } from './reopening-storage.ts';
 
 async function newPlace(): Promise<StoragePlace> {
   const root = await mkdtemp(path.join(tmpdir(), 'kloset-layers-'));
@@ -17,8 +17,8 @@ async function newPlace(): Promise<StoragePlace> {
 }
 
 async function layered(root: string): Promise<Storage> {
-  const storage = observedStorage(
-    reopeningStorage(root, () => openStorage(root), fail),
+  const storage = createObservedStorage(
+    createReopeningStorage(root, () => openStorage(root), fail),
     () => undefined,
   );
   // Capabilities are known once it was opened.

@@ -7,7 +7,7 @@ import {
   KlosetStoreError,
   openCredentialFile,
   openOwnerKeys,
-  ownerRing,
+  createOwnerRing,
   readCredentialFile,
   readOwnerSecrets,
   requireSameStore,
@@ -44,20 +44,22 @@ export class StoreKeys {
 
   /** Checks the files on every call, so that removing an owner key takes effect immediately. */
   hasKeyFor(purpose: StoreNeed): boolean {
-    const role = this.#roleFor(purpose);
+    const role = this.#chooseRole(purpose);
     if (role === undefined) return false;
     // Services can share a configuration without sharing all of its files.
-    return purpose === 'read' || purpose === 'backup' || this.#filesOf(role).some((file) => existsSync(file));
+    return (
+      purpose === 'read' || purpose === 'backup' || this.#listRoleFiles(role).some((file) => existsSync(file))
+    );
   }
 
   /** @throws PlatformError `store.no-key`, KlosetStoreError `key.*` */
   async openKeyRing(store: Store, purpose: StoreNeed): Promise<KeyRing> {
-    const role = this.#roleFor(purpose);
+    const role = this.#chooseRole(purpose);
     if (purpose === 'decrypt' && !this.hasKeyFor(purpose)) throw this.#needsOwnerKeyError();
     if (purpose === 'keep' && !this.hasKeyFor(purpose)) throw this.#needsMaintenanceKeyError();
     if (role === undefined) throw this.#noKeyError();
-    const ofStore = role === 'owner' ? await this.#namesOfKeyFiles(store) : '';
-    const stamp = `${await fingerprintFiles(this.#filesOf(role))} ${ofStore}`;
+    const keyFileNames = role === 'owner' ? await this.#readKeyFileNames(store) : '';
+    const stamp = `${await fingerprintFiles(this.#listRoleFiles(role))} ${keyFileNames}`;
     const keptRing = this.#keptRings.get(role);
     if (keptRing?.stamp === stamp) return keptRing.ring;
     const newRing: KeptRing = { stamp, ring: this.#readRing(store, role) };
@@ -70,7 +72,7 @@ export class StoreKeys {
     }
   }
 
-  async #namesOfKeyFiles({ storage }: Store): Promise<string> {
+  async #readKeyFileNames({ storage }: Store): Promise<string> {
     const now = performance.now();
     if (this.#keyFiles === undefined || now - this.#keyFiles.lookedAt > LOOK_EVERY_MS) {
       const names: string[] = [];
@@ -85,9 +87,9 @@ export class StoreKeys {
    * needs the store's key files.
    */
   async ringWithoutStore(): Promise<KeyRing | undefined> {
-    const role = this.#roleFor('read');
+    const role = this.#chooseRole('read');
     if (role === undefined || role === 'owner') return undefined;
-    const [file] = this.#filesOf(role);
+    const [file] = this.#listRoleFiles(role);
     return (
       (await this.#keptRings.get(role)?.ring) ??
       createCredentialRing((await readCredentialFile(file!)).credential)
@@ -95,7 +97,7 @@ export class StoreKeys {
   }
 
   /** The least privileged configured key that suffices. */
-  #roleFor(purpose: StoreNeed): Role | undefined {
+  #chooseRole(purpose: StoreNeed): Role | undefined {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const fileExists = (file: string | undefined): boolean => file !== undefined && existsSync(file);
     const owner = identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
@@ -113,7 +115,7 @@ export class StoreKeys {
     return writerKeyFile !== undefined ? 'writer' : owner;
   }
 
-  #filesOf(role: Role): string[] {
+  #listRoleFiles(role: Role): string[] {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const files = {
       writer: [writerKeyFile],
@@ -125,13 +127,14 @@ export class StoreKeys {
 
   async #readRing(store: Store, role: Role): Promise<KeyRing> {
     const { identityFile, passphraseFile } = this.#config;
-    if (role !== 'owner') return openCredentialFile(store, this.#filesOf(role)[0]!, role, this.#onWarning);
+    if (role !== 'owner')
+      return openCredentialFile(store, this.#listRoleFiles(role)[0]!, role, this.#onWarning);
     await this.#requireExpectedStore(store);
     const secrets = await readOwnerSecrets(
       { identityFiles: toFileList(identityFile), passphraseFiles: toFileList(passphraseFile) },
       this.#onWarning,
     );
-    return ownerRing(await openOwnerKeys(store, secrets));
+    return createOwnerRing(await openOwnerKeys(store, secrets));
   }
 
   /**
@@ -152,7 +155,7 @@ export class StoreKeys {
 
   #needsOwnerKeyError(): KlosetStoreError {
     const { name } = this.#config;
-    const files = this.#filesOf('owner');
+    const files = this.#listRoleFiles('owner');
     if (files.length > 0) {
       return new KlosetStoreError(
         'key.needs-owner',

@@ -82,23 +82,24 @@ const HEALTH_TIMEOUT_MS = 5000;
 
 export function createStorePool(options: StorePoolOptions): StorePool {
   const { stores, giveUpAfterMs = GIVE_UP_AFTER_MS, healthTimeoutMs = HEALTH_TIMEOUT_MS } = options;
-  const pooled = new Map(
+  const pooledStores = new Map(
     Object.values(stores).map((config) => [
       config.name,
       new PooledStore(config, { ...options, giveUpAfterMs }),
     ]),
   );
-  const find = (name: string): PooledStore => pooled.get(name) ?? throwUnknownStore(name, [...pooled.keys()]);
+  const requireStore = (name: string): PooledStore =>
+    pooledStores.get(name) ?? throwUnknownStore(name, [...pooledStores.keys()]);
   return {
-    names: [...pooled.keys()],
-    config: (name) => find(name).config,
-    can: (name, purpose) => find(name).hasKeyFor(purpose),
-    open: async (name, purpose) => find(name).open(purpose),
-    keyOf: async (name) => find(name).keyWithoutStore(),
-    openWithoutKey: async (name) => find(name).openWithoutKey(),
-    health: async (name) => checkHealth(find(name), healthTimeoutMs),
+    names: [...pooledStores.keys()],
+    config: (name) => requireStore(name).config,
+    can: (name, purpose) => requireStore(name).hasKeyFor(purpose),
+    open: async (name, purpose) => requireStore(name).open(purpose),
+    keyOf: async (name) => requireStore(name).keyWithoutStore(),
+    openWithoutKey: async (name) => requireStore(name).openWithoutKey(),
+    health: async (name) => checkHealth(requireStore(name), healthTimeoutMs),
     async close() {
-      await Promise.all([...pooled.values()].map((store) => store.close()));
+      await Promise.all([...pooledStores.values()].map((store) => store.close()));
     },
   };
 }
@@ -124,10 +125,10 @@ export async function checkHealth(
   let error: StoreHealth['error'];
   try {
     await withTimeout(store.probe(), timeoutMs, (ms) => storeHangsError(name, ms));
-  } catch (caught) {
-    if (!isKlosetError(caught)) throw caught;
-    const { code, advice } = caught;
-    const [message = ''] = describeError(caught).split('\n');
+  } catch (caughtError) {
+    if (!isKlosetError(caughtError)) throw caughtError;
+    const { code, advice } = caughtError;
+    const [message = ''] = describeError(caughtError).split('\n');
     error = { code, message, ...(advice === undefined ? {} : { advice }) };
   }
   return { name, kind, healthy: error === undefined, ms: performance.now() - startedAt, error };

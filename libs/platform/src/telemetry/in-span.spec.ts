@@ -1,6 +1,6 @@
 import { SpanStatusCode } from '@opentelemetry/api';
 import { KlosetError } from '@etcd-kloset/errors';
-import { activeTraceparent, inSpan } from './spans.ts';
+import { getActiveTraceparent, runInSpan } from './spans.ts';
 import { recordSpans } from './spec-support/recorded-spans.ts';
 
 describe('work in a span', () => {
@@ -10,21 +10,21 @@ describe('work in a span', () => {
 
   it('returns the result of the work, and nests', async () => {
     const { tracer } = recorded;
-    const answer = await inSpan(tracer, 'outer', { backup: 'b' }, () =>
-      inSpan(tracer, 'inner', {}, () => Promise.resolve(activeTraceparent())),
+    const answer = await runInSpan(tracer, 'outer', { backup: 'b' }, () =>
+      runInSpan(tracer, 'inner', {}, () => Promise.resolve(getActiveTraceparent())),
     );
     const [inner, outer] = recorded.spans();
     expect(outer?.attributes).toEqual({ backup: 'b' });
     expect(inner?.parentSpanContext?.spanId).toBe(outer?.spanContext().spanId);
     expect(answer).toBe(`00-${inner?.spanContext().traceId}-${inner?.spanContext().spanId}-01`);
-    expect(activeTraceparent()).toBeUndefined();
+    expect(getActiveTraceparent()).toBeUndefined();
   });
 
   it('records a failure by its code, without secrets, and rethrows it', async () => {
     const error = new KlosetError('redis.denied', 'redis://:hunter2@redis refused');
-    await expect(inSpan(recorded.tracer, 'a', {}, () => Promise.reject(error))).rejects.toBe(error);
+    await expect(runInSpan(recorded.tracer, 'a', {}, () => Promise.reject(error))).rejects.toBe(error);
     await expect(
-      inSpan(recorded.tracer, 'b', {}, () => Promise.reject(new TypeError('oops'))),
+      runInSpan(recorded.tracer, 'b', {}, () => Promise.reject(new TypeError('oops'))),
     ).rejects.toThrow('oops');
     const [known, unknown] = recorded.spans();
     expect(known?.attributes).toEqual({ 'error.type': 'redis.denied' });

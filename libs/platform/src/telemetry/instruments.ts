@@ -60,7 +60,7 @@ export type InstrumentsOf<Table> = {
         : never;
 };
 
-export function counter<const Labels extends readonly string[]>(
+export function defineCounter<const Labels extends readonly string[]>(
   name: `${string}_total`,
   labels: Labels,
   { help }: { help: string },
@@ -69,7 +69,7 @@ export function counter<const Labels extends readonly string[]>(
 }
 
 /** A counter whose total is maintained elsewhere, for example by the operating system. */
-export function observedCounter<const Labels extends readonly string[]>(
+export function defineObservedCounter<const Labels extends readonly string[]>(
   name: `${string}_total`,
   labels: Labels,
   { help }: { help: string },
@@ -77,7 +77,7 @@ export function observedCounter<const Labels extends readonly string[]>(
   return { kind: 'observed counter', name, labels, help };
 }
 
-export function gauge<const Labels extends readonly string[]>(
+export function defineGauge<const Labels extends readonly string[]>(
   name: string,
   labels: Labels,
   { help }: { help: string },
@@ -86,7 +86,7 @@ export function gauge<const Labels extends readonly string[]>(
 }
 
 /** @param buckets upper bounds, in the unit of the name. */
-export function histogram<const Labels extends readonly string[]>(
+export function defineHistogram<const Labels extends readonly string[]>(
   name: `${string}_seconds`,
   labels: Labels,
   { help, buckets }: { help: string; buckets: readonly number[] },
@@ -129,15 +129,15 @@ function createInstrument(
       : meter.createObservableCounter(metric.name, options);
   return {
     observe(look) {
-      const callback = async (result: { observe(value: number, attributes?: Attributes): void }) => {
+      const observeSamples = async (result: { observe(value: number, attributes?: Attributes): void }) => {
         try {
           for (const { value, labels } of await look()) result.observe(value, labels);
         } catch (error) {
           failed(metric.name, error);
         }
       };
-      instrument.addCallback(callback);
-      return () => instrument.removeCallback(callback);
+      instrument.addCallback(observeSamples);
+      return () => instrument.removeCallback(observeSamples);
     },
   };
 }

@@ -116,7 +116,7 @@ const LINK = 'kloset-link';
  * - A job of a large fan-out starts a new trace with a link.
  * - A span gets an error status when its job fails.
  */
-export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
+export function createJobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
   const { contextManager } = new BullMQOtel();
   return {
     tracer: {
@@ -149,9 +149,9 @@ export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
 
 function startProcessingSpan(tracer: Tracer, name: string, sender = ROOT_CONTEXT) {
   const kind = SpanKind.CONSUMER;
-  const from = trace.getSpanContext(sender);
-  if (from === undefined || !hasLinkedFlag(sender)) return tracer.startSpan(name, { kind }, sender);
-  return tracer.startSpan(name, { kind, links: [{ context: from }] }, ROOT_CONTEXT);
+  const senderContext = trace.getSpanContext(sender);
+  if (senderContext === undefined || !hasLinkedFlag(sender)) return tracer.startSpan(name, { kind }, sender);
+  return tracer.startSpan(name, { kind, links: [{ context: senderContext }] }, ROOT_CONTEXT);
 }
 
 function markSpanFailed(span: Span, message: string): void {

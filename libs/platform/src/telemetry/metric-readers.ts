@@ -35,13 +35,13 @@ function selectTemporality(type: InstrumentType): AggregationTemporality {
 }
 
 /** Sends metrics over OTLP at an interval, when the environment says so. */
-export async function otlpReaders(env: NodeJS.ProcessEnv): Promise<IMetricReader[]> {
+export async function createOtlpReaders(env: NodeJS.ProcessEnv): Promise<IMetricReader[]> {
   if (!isExportEnabled('metrics', env)) return [];
   const interval = parsePositive(env.OTEL_METRIC_EXPORT_INTERVAL) ?? 60_000;
   const timeout = parsePositive(env.OTEL_METRIC_EXPORT_TIMEOUT) ?? 30_000;
   return [
     new PeriodicExportingMetricReader({
-      exporter: await otlpExporter(env),
+      exporter: await createOtlpExporter(env),
       exportIntervalMillis: interval,
       exportTimeoutMillis: Math.min(timeout, interval),
     }),
@@ -49,7 +49,7 @@ export async function otlpReaders(env: NodeJS.ProcessEnv): Promise<IMetricReader
 }
 
 /** Endpoint, headers, certificates and so on are read from the environment by the exporter itself. */
-async function otlpExporter(env: NodeJS.ProcessEnv): Promise<PushMetricExporter> {
+async function createOtlpExporter(env: NodeJS.ProcessEnv): Promise<PushMetricExporter> {
   const protocol = env.OTEL_EXPORTER_OTLP_METRICS_PROTOCOL ?? env.OTEL_EXPORTER_OTLP_PROTOCOL;
   const { OTLPMetricExporter } =
     protocol === 'grpc'
@@ -77,13 +77,13 @@ export function parsePositive(text: string | undefined): number | undefined {
  */
 export function isExportEnabled(signal: 'traces' | 'metrics', env: Environment): boolean {
   if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === 'true') return false;
-  const upper = signal.toUpperCase();
-  const exporter = env[`OTEL_${upper}_EXPORTER`]?.trim();
+  const upperCaseSignal = signal.toUpperCase();
+  const exporter = env[`OTEL_${upperCaseSignal}_EXPORTER`]?.trim();
   if (exporter === 'none') return false;
   return (
     isSet(exporter) ||
     isSet(env.OTEL_EXPORTER_OTLP_ENDPOINT) ||
-    isSet(env[`OTEL_EXPORTER_OTLP_${upper}_ENDPOINT`])
+    isSet(env[`OTEL_EXPORTER_OTLP_${upperCaseSignal}_ENDPOINT`])
   );
 }
 

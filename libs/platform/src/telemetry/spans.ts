@@ -17,7 +17,7 @@ import { withoutSecrets } from '../logs/redact.ts';
  * Runs work in a new span, which its log lines and queued jobs belong to. A failure is recorded by its code
  * and rethrown.
  */
-export async function inSpan<T>(
+export async function runInSpan<T>(
   tracer: Tracer,
   name: string,
   attributes: Attributes,
@@ -47,7 +47,7 @@ export function errorCode(error: unknown): string {
 }
 
 /** W3C trace context of what runs now, such as for an event; undefined when nothing is traced. */
-export function activeTraceparent(): string | undefined {
+export function getActiveTraceparent(): string | undefined {
   if (trace.getActiveSpan() === undefined) return undefined;
   const carrier: Record<string, string> = {};
   propagation.inject(context.active(), carrier);

@@ -5,8 +5,8 @@ import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import type { Telemetry as BullMQTelemetry } from 'bullmq';
 import { type Logger } from '../logs/logger.ts';
 import { createInstruments } from './instruments.ts';
-import { jobTelemetry } from './job-telemetry.ts';
-import { otlpReaders, parsePositive, TextReader } from './metric-readers.ts';
+import { createJobTelemetry } from './job-telemetry.ts';
+import { createOtlpReaders, parsePositive, TextReader } from './metric-readers.ts';
 import { type Metrics, METRICS, observeProcess } from './metrics.ts';
 import { describeResource, startTracing } from './tracing.ts';
 
@@ -40,7 +40,7 @@ export async function startTelemetry(
   const reader = new TextReader();
   const meters = new MeterProvider({
     resource: await describeResource(service),
-    readers: [reader, ...(await otlpReaders(env))],
+    readers: [reader, ...(await createOtlpReaders(env))],
   });
   const meter = meters.getMeter(NAME);
   const metrics = createInstruments(meter, METRICS, (metric, error) => {
@@ -54,7 +54,7 @@ export async function startTelemetry(
     tracer,
     meter,
     metrics,
-    bullmq: endTracing === undefined ? undefined : jobTelemetry(tracer),
+    bullmq: endTracing === undefined ? undefined : createJobTelemetry(tracer),
     async metricsText() {
       const { resourceMetrics, errors } = await reader.collect();
       for (const error of errors) log.warn('Not all metrics could be read.', { error });
@@ -79,11 +79,11 @@ async function flushWithTimeout(
   timeoutMs: number,
   log: Logger,
 ): Promise<void> {
-  const flushed = pendingFlush.then(
+  const flushPromise = pendingFlush.then(
     () => undefined,
     (error: unknown) => log.warn('Could not flush the remaining telemetry.', { error }),
   );
-  await withTimeoutOr(flushed, timeoutMs, () => {
+  await withTimeoutOr(flushPromise, timeoutMs, () => {
     log.warn('Could not flush the remaining telemetry, because the collector does not answer.');
   });
 }

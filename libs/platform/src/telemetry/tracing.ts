@@ -73,8 +73,8 @@ function createDiagnosticsLogger(log: Logger): Parameters<typeof diag.setLogger>
     lastWarnedAt.set(message, now);
     log.warn('OpenTelemetry reports a problem.', { problem: message, details: extraArguments });
   };
-  const quiet = (): void => undefined;
-  return { error: warn, warn, info: quiet, debug: quiet, verbose: quiet };
+  const ignoreMessage = (): void => undefined;
+  return { error: warn, warn, info: ignoreMessage, debug: ignoreMessage, verbose: ignoreMessage };
 }
 
 /** Describes this process. `OTEL_SERVICE_NAME` and `OTEL_RESOURCE_ATTRIBUTES` override the defaults. */

@@ -1,7 +1,7 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { WaitingChildrenError } from 'bullmq';
 import { createLogger } from '../logs/logger.ts';
-import { inSpan } from './spans.ts';
+import { runInSpan } from './spans.ts';
 import { recordSpans } from './spec-support/recorded-spans.ts';
 import { withJobContext } from './job-telemetry.ts';
 
@@ -27,7 +27,7 @@ describe('the work of a job', () => {
   afterEach(() => recorded.end());
 
   const process = (work: () => Promise<unknown>): Promise<unknown> =>
-    inSpan(recorded.tracer, 'process chunks', {}, () => withJobContext(log, job, work));
+    runInSpan(recorded.tracer, 'process chunks', {}, () => withJobContext(log, job, work));
 
   it('is logged and traced with its subject', async () => {
     await process(() => {

@@ -1,5 +1,5 @@
 import { type Logger } from '../logs/logger.ts';
-import { keepRunning } from './background-loop.ts';
+import { startBackgroundLoop } from './background-loop.ts';
 
 describe('a background task', () => {
   const messages: string[] = [];
@@ -9,7 +9,7 @@ describe('a background task', () => {
   it('continues after errors, and logs each once', async () => {
     const { promise, resolve } = Promise.withResolvers<undefined>();
     let rounds = 0;
-    const task = keepRunning({ name: 'test', log, everyMs: 1 }, () => {
+    const task = startBackgroundLoop({ name: 'test', log, everyMs: 1 }, () => {
       if (++rounds === 1) return Promise.reject(new Error('once'));
       resolve(undefined);
       return Promise.resolve();
@@ -28,7 +28,7 @@ describe('a background task', () => {
     const started: (() => void)[] = [];
     const round = (): Promise<void> => new Promise((resolve) => started.push(resolve));
     const begun = round();
-    const task = keepRunning({ name: 'test', log, everyMs: 1_000_000 }, async (signal) => {
+    const task = startBackgroundLoop({ name: 'test', log, everyMs: 1_000_000 }, async (signal) => {
       rounds++;
       started.splice(0).forEach((resolve) => resolve());
       if (rounds === 2) await new Promise((resolve) => signal.addEventListener('abort', resolve));

@@ -27,14 +27,14 @@ export interface Rounds extends Background {
  * Runs `work` repeatedly, never concurrently. An error ends only the current round, and is logged once while
  * it stays the same.
  */
-export function keepRunning(
+export function startBackgroundLoop(
   { name, log, everyMs }: BackgroundOptions,
   work: (signal: AbortSignal) => Promise<void>,
 ): Rounds {
   const controller = new AbortController();
   const { signal } = controller;
-  let woken = false;
-  let pausing = new AbortController();
+  let isWoken = false;
+  let pauseController = new AbortController();
   const runLoop = async (): Promise<void> => {
     let lastError: string | undefined;
     while (!signal.aborted) {
@@ -43,29 +43,29 @@ export function keepRunning(
         await work(signal);
         if (lastError !== undefined) log.info('A background task has recovered.', { task: name });
         lastError = undefined;
-      } catch (thrown) {
+      } catch (caughtError) {
         if (isStopped(signal)) return;
-        const error = toRedisError(thrown) ?? thrown;
+        const error = toRedisError(caughtError) ?? caughtError;
         const message = error instanceof Error ? error.message : String(error);
         if (message !== lastError)
           log.warn('A background task failed and will be retried.', { task: name, error });
         lastError = message;
         pause = Math.max(everyMs, LEAST_AFTER_ERROR_MS);
       }
-      if (!woken) await sleep(pause, undefined, { signal: pausing.signal }).catch(() => undefined);
-      woken = false;
-      pausing = new AbortController();
+      if (!isWoken) await sleep(pause, undefined, { signal: pauseController.signal }).catch(() => undefined);
+      isWoken = false;
+      pauseController = new AbortController();
     }
   };
   const runningLoop = runLoop();
   return {
     wake() {
-      woken = true;
-      pausing.abort();
+      isWoken = true;
+      pauseController.abort();
     },
     async stop() {
       controller.abort();
-      pausing.abort();
+      pauseController.abort();
       await runningLoop;
     },
   };
@@ -106,13 +106,13 @@ export async function runWithCancellationCheck<Result>(
     }
   };
   const timer = setInterval(() => void pollForCancellation(), CHECK_INTERVAL_MS);
-  const allowed = AbortSignal.any([signal, stop.signal]);
+  const combinedSignal = AbortSignal.any([signal, stop.signal]);
   try {
-    return await work(allowed);
+    return await work(combinedSignal);
   } catch (error) {
     // An aborted client wraps the reason in its own error, so unwrap it.
-    throw allowed.aborted && error instanceof Error && error.cause === allowed.reason
-      ? allowed.reason
+    throw combinedSignal.aborted && error instanceof Error && error.cause === combinedSignal.reason
+      ? combinedSignal.reason
       : error;
   } finally {
     clearInterval(timer);

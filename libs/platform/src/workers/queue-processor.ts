@@ -41,12 +41,12 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
   protected abstract close(): Promise<void>;
 
   onApplicationBootstrap(): void {
-    const { asked } = this.boot.stop;
-    if (asked.aborted) return;
+    const { asked: stopSignal } = this.boot.stop;
+    if (stopSignal.aborted) return;
     this.#workers = this.start();
     for (const worker of this.#workers) monitorWorker(this.boot, worker);
     // Nest shuts modules down one after the other. The signal lets all of them drain at the same time.
-    asked.addEventListener('abort', () => void this.#drain());
+    stopSignal.addEventListener('abort', () => void this.#drain());
   }
 
   async beforeApplicationShutdown(): Promise<void> {

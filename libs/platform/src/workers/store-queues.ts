@@ -69,12 +69,19 @@ export function openCopyQueues({
   const queues = openPerStoreQueues({ log, redis, stores, telemetry }, copiesQueue);
   return {
     announce: async ({ store: from, cluster, folder, snapshot }) => {
-      for (const to of config.stores[from]?.replicateTo ?? []) {
+      for (const targetStore of config.stores[from]?.replicateTo ?? []) {
         try {
-          await addCopy(queues.of(to), { version: 1, from, to, cluster, folder, snapshot });
+          await addCopy(queues.of(targetStore), {
+            version: 1,
+            from,
+            to: targetStore,
+            cluster,
+            folder,
+            snapshot,
+          });
         } catch (error) {
           log.warn('The copy of a snapshot could not be queued. The API will queue it later.', {
-            store: to,
+            store: targetStore,
             from,
             cluster,
             snapshot,
@@ -88,7 +95,7 @@ export function openCopyQueues({
 }
 
 /** What the configuration allows the staging area to hold. */
-export function stagingLimits({ limits }: Pick<Configuration, 'limits'>): StagingLimits {
+export function getStagingLimits({ limits }: Pick<Configuration, 'limits'>): StagingLimits {
   return {
     totalBytes: limits.stagingBytes,
     perStoreBytes: limits.stagingBytesPerStore,

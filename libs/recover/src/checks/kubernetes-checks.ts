@@ -25,7 +25,7 @@ const LEADERS = ['kube-controller-manager', 'kube-scheduler'];
  */
 const ROOT_CA_FROM_CACHE =
   '/api/v1/namespaces/default/configmaps?resourceVersion=0&fieldSelector=metadata.name%3Dkube-root-ca.crt';
-const leasesPath = (namespace: string): string =>
+const buildLeasesPath = (namespace: string): string =>
   `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
 
 /**
@@ -72,10 +72,10 @@ export class KubernetesChecks {
           `On ${name}, read its log (\`crictl logs\`) and that of the kubelet (\`journalctl -u kubelet\`).`,
         );
       }
-      const cached = await probes.getFromApiServer({ server: local, path: ROOT_CA_FROM_CACHE });
-      if (!cached.ok) {
+      const cacheResponse = await probes.getFromApiServer({ server: local, path: ROOT_CA_FROM_CACHE });
+      if (!cacheResponse.ok) {
         return failedOutcome(
-          `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cached.text}`,
+          `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cacheResponse.text}`,
           `A large database takes minutes to load. If this lasts, read the API server's log on ${name} (\`crictl logs\`).`,
         );
       }
@@ -103,39 +103,39 @@ export class KubernetesChecks {
         return this.#hosts[0].probes.getFromApiServer({ server, path: '/livez' });
       }),
     );
-    const dead = addresses.filter((_, at) => !answers[at]!.ok);
+    const unreachableAddresses = addresses.filter((_, at) => !answers[at]!.ok);
     if (addresses.length === 0) {
       return failedOutcome('the Service kubernetes lists no API server', 'Read the logs of the API servers.');
     }
-    if (dead.length === 0)
+    if (unreachableAddresses.length === 0)
       return passedOutcome(`the Service kubernetes lists ${formatNameList(addresses)}, all live`);
     return failedOutcome(
-      `the Service kubernetes lists ${formatNameList(dead)}, where no API server answers`,
-      `If that host is gone, delete its lease: etcdctl del /registry/masterleases/${dead[0]!}`,
+      `the Service kubernetes lists ${formatNameList(unreachableAddresses)}, where no API server answers`,
+      `If that host is gone, delete its lease: etcdctl del /registry/masterleases/${unreachableAddresses[0]!}`,
     );
   }
 
   async #checkLeaders(): Promise<Result> {
-    const renewed = await this.#listRenewedLeases('kube-system');
-    const missing = LEADERS.filter((name) => !renewed.has(name));
-    if (missing.length === 0) return passedOutcome(`${formatNameList(LEADERS)} renew their leases`);
+    const renewedLeases = await this.#listRenewedLeases('kube-system');
+    const missingLeaders = LEADERS.filter((name) => !renewedLeases.has(name));
+    if (missingLeaders.length === 0) return passedOutcome(`${formatNameList(LEADERS)} renew their leases`);
     return failedOutcome(
-      `no ${missing.join(' or ')} renews its lease`,
+      `no ${missingLeaders.join(' or ')} renews its lease`,
       'Read its log on a control-plane host (`crictl logs`).',
     );
   }
 
   async #checkNodes(): Promise<Result> {
-    const renewed = await this.#listRenewedLeases('kube-node-lease');
+    const renewedLeases = await this.#listRenewedLeases('kube-node-lease');
     const { items } = await this.#read<{ items: Pick<Lease, 'metadata'>[] | null }>('/api/v1/nodes');
     const nodes = (items ?? []).map(({ metadata }) => metadata.name);
-    const silentNodes = nodes.filter((name) => !renewed.has(name));
-    const unexpected = silentNodes.filter((name) => !this.#leftBehind.includes(name));
+    const silentNodes = nodes.filter((name) => !renewedLeases.has(name));
+    const unexpectedNodes = silentNodes.filter((name) => !this.#leftBehind.includes(name));
     if (nodes.length === 0)
       return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
-    if (unexpected.length > 0) {
+    if (unexpectedNodes.length > 0) {
       return failedOutcome(
-        `no kubelet renews the lease of ${formatNameList(unexpected)}`,
+        `no kubelet renews the lease of ${formatNameList(unexpectedNodes)}`,
         'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
       );
     }
@@ -149,15 +149,15 @@ export class KubernetesChecks {
   }
 
   async #listRenewedLeases(namespace: string): Promise<ReadonlySet<string>> {
-    const { items } = await this.#read<{ items: readonly Lease[] }>(leasesPath(namespace));
-    const first =
+    const { items } = await this.#read<{ items: readonly Lease[] }>(buildLeasesPath(namespace));
+    const initialRenewTimes =
       this.#firstSeen.get(namespace) ??
       new Map(items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]));
-    this.#firstSeen.set(namespace, first);
-    const renewed = items.filter(
-      ({ metadata, spec }) => spec.holderIdentity && spec.renewTime !== first.get(metadata.name),
+    this.#firstSeen.set(namespace, initialRenewTimes);
+    const renewedLeases = items.filter(
+      ({ metadata, spec }) => spec.holderIdentity && spec.renewTime !== initialRenewTimes.get(metadata.name),
     );
-    return new Set(renewed.map(({ metadata }) => metadata.name));
+    return new Set(renewedLeases.map(({ metadata }) => metadata.name));
   }
 
   /** Asks a host's own API server, because the load balancer may still lead to an old cluster. */

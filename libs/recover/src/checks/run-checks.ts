@@ -45,15 +45,15 @@ export async function runChecks(
   const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], names);
   const units = await listBackupServiceUnits(hosts);
   const isEtcdOnly = kubernetes === undefined && units.length === 0;
-  const until =
+  const deadlineMs =
     Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
   let etcd: EtcdCheck | undefined;
   let lastNote = { check: '', at: 0 };
   const runRound = async (): Promise<Check[] | undefined> => {
-    const ofKubernetes = (await kubernetes?.run()) ?? [NO_KUBERNETES];
-    const isLast = Date.now() >= until;
+    const kubernetesChecks = (await kubernetes?.run()) ?? [NO_KUBERNETES];
+    const isLast = Date.now() >= deadlineMs;
     // Hashing and backing up read the whole database, so they wait until Kubernetes has started.
-    const isDue = isLast || !ofKubernetes.some(hasFailed);
+    const isDue = isLast || !kubernetesChecks.some(hasFailed);
     if (isDue && (etcd === undefined || hasFailed(etcd.check))) {
       etcd = await checkEtcdOnHosts(hosts, leftBehind);
       if (startsBackup && !hasFailed(etcd.check))
@@ -61,8 +61,8 @@ export async function runChecks(
     }
     const checks =
       etcd === undefined
-        ? ofKubernetes
-        : [etcd.check, ...ofKubernetes, await checkBackups(cluster, etcd.clusterId, units)];
+        ? kubernetesChecks
+        : [etcd.check, ...kubernetesChecks, await checkBackups(cluster, etcd.clusterId, units)];
     const failedCheck = checks.find(hasFailed);
     if (failedCheck === undefined || isLast) return checks;
     if (failedCheck.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
@@ -103,15 +103,15 @@ async function checkEtcdOnHosts(
   hosts: readonly CheckedHost[],
   leftBehind: readonly KnownMember[],
 ): Promise<EtcdCheck> {
-  const first = hosts.find(({ member }) => member !== undefined);
-  if (first?.member === undefined) {
+  const firstHost = hosts.find(({ member }) => member !== undefined);
+  if (firstHost?.member === undefined) {
     const detail = `etcd does not run on ${formatNameList(hosts.map(({ name }) => name))}`;
     return { check: { name: 'etcd', status: 'skipped', detail } };
   }
   const otherMembers = hosts.flatMap(({ member }) =>
-    member === undefined || member === first.member
+    member === undefined || member === firstHost.member
       ? []
       : [{ id: '', learner: false, name: member.name, peerUrls: member.peerUrls }],
   );
-  return first.probes.checkEtcd({ host: first.member, others: otherMembers, leftBehind });
+  return firstHost.probes.checkEtcd({ host: firstHost.member, others: otherMembers, leftBehind });
 }

@@ -16,10 +16,10 @@ export function adviseOnRecoveryFailure(
     if (!participants.some(({ hasJournal }) => hasJournal)) return 'No host was stopped or changed.';
     const { store, storeId, keyFile, passphraseFile } = session.repeatedOptions;
     const { cluster } = participants[0]!.journal.choices;
-    const inStore = isOtherStore ? { store: 'STORE' } : { store, storeId };
+    const storeOptions = isOtherStore ? { store: 'STORE' } : { store, storeId };
     return [
       describeRecoveryState(participants),
-      `To resume the recovery: ${suggestForSameHosts(session, { ...inStore, cluster, keyFile, passphraseFile })}`,
+      `To resume the recovery: ${suggestForSameHosts(session, { ...storeOptions, cluster, keyFile, passphraseFile })}`,
       `To undo it: ${suggestForSameHosts(session, { undo: true })}`,
     ].join('\n');
   });
@@ -28,14 +28,14 @@ export function adviseOnRecoveryFailure(
 function describeRecoveryState(participants: readonly Participant[]): string {
   const hosts = formatNameList(participants.map(({ name }) => name));
   const journals = participants.map(({ journal }) => journal);
-  const allDid = (step: string): boolean => journals.every(({ done }) => done.includes(step));
+  const haveAllCompletedStep = (step: string): boolean => journals.every(({ done }) => done.includes(step));
   const isControlPlaneStopped = ({ host, done }: Journal): boolean =>
     hasControlPlanePods(host) && !done.includes('clients');
   if (journals.every(({ state }) => state === 'done'))
     return `The recovered data is still in use on ${hosts}.`;
-  if (journals[0]!.way === 'snapshot' && !allDid('files'))
+  if (journals[0]!.way === 'snapshot' && !haveAllCompletedStep('files'))
     return `Nothing was stopped on ${hosts}, and etcd still has its old data.`;
-  if (!allDid('start'))
+  if (!haveAllCompletedStep('start'))
     return `THE CLUSTER IS DOWN: etcd and the control plane are stopped or stopping on ${hosts}, and a reboot does not start them. The old data is kept.`;
   if (journals.some(isControlPlaneStopped))
     return `THE CLUSTER IS DOWN: etcd was started with the restored data on ${hosts}, but the control plane has not finished starting.`;

@@ -107,8 +107,11 @@ export class AttachedFiles {
     const { requireStore, report, signal } = this.#session;
     let source = this.#snapshot;
     if (source !== undefined && snapshotChoice !== 'own') {
-      const before = snapshotChoice === 'earlier' ? source.summary.id : undefined;
-      const summary = await findNewestSnapshot(source.cluster, hasHostFiles, { before, limit: Infinity });
+      const beforeId = snapshotChoice === 'earlier' ? source.summary.id : undefined;
+      const summary = await findNewestSnapshot(source.cluster, hasHostFiles, {
+        before: beforeId,
+        limit: Infinity,
+      });
       source = summary && (await requireStore().openSnapshot(summary.id, summary.cluster, report.warn));
     }
     if (source === undefined) return undefined;
@@ -129,20 +132,20 @@ export async function compareWithHost(
   snapshotId: string,
 ): Promise<FileComparison> {
   const comparison = await run.compareFiles(files.map((file) => ({ ...file, bytes: new Uint8Array(0) })));
-  const different = files
+  const differingFiles = files
     .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(comparison.sha256s[name]))
     .map(({ name }) => name);
-  const describe = (text: string, names: readonly string[], suffix = ''): string[] =>
+  const describeFiles = (text: string, names: readonly string[], suffix = ''): string[] =>
     names.length === 0 ? [] : [`${text}: ${names.map((name) => `/${name}`).join(', ')}${suffix}`];
   return {
     missing: files.filter(({ name }) => comparison.missing.includes(name)),
     lines: [
-      ...describe(`The recovery gives ${host} the attached files that it lacks`, comparison.missing),
-      ...describe(
-        `It leaves ${plural(different.length, 'file')} on ${host} unchanged, although the backup has other content`,
-        different,
+      ...describeFiles(`The recovery gives ${host} the attached files that it lacks`, comparison.missing),
+      ...describeFiles(
+        `It leaves ${plural(differingFiles.length, 'file')} on ${host} unchanged, although the backup has other content`,
+        differingFiles,
       ),
-      ...describe(
+      ...describeFiles(
         'Not restored, because they are outside the folders of every preset',
         comparison.elsewhere,
         `. \`restore ${snapshotId} --attachments DIR\` writes them into a folder.`,

@@ -21,11 +21,11 @@ export async function checkHosts(session: Session, { hosts, unreachable }: Hosts
     );
   }
   const journal = hosts.find((host) => host.journal?.state === 'done')?.journal;
-  const excluded =
+  const excludedMembers =
     journal === undefined
       ? []
       : listExcludedMembers(journal.oldMembers ?? [], parseJournalPlan(journal).members, journal.host);
-  const leftBehind = excluded.filter(
+  const leftBehind = excludedMembers.filter(
     (oldMember) => !hosts.some(({ member }) => member !== undefined && isSameMember(member, oldMember)),
   );
   const clusterChecks = await verifyCluster(session, {

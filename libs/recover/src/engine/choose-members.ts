@@ -44,11 +44,13 @@ export async function findOldMembers(
   const snapshotMembers = snapshot?.summary.etcd.members ?? [];
   const storedMembers = typeof data === 'string' ? [] : data.members;
   // After a restore with etcdctl 3.4, the database also lists the members from before that restore.
-  const confirmed = storedMembers.filter(({ id }) => liveMembers.some((liveMember) => liveMember.id === id));
-  const inDatabase = confirmed.length > 0 ? confirmed : storedMembers;
-  const knownMembers = [...inDatabase, ...snapshotMembers];
+  const confirmedMembers = storedMembers.filter(({ id }) =>
+    liveMembers.some((liveMember) => liveMember.id === id),
+  );
+  const databaseMembers = confirmedMembers.length > 0 ? confirmedMembers : storedMembers;
+  const knownMembers = [...databaseMembers, ...snapshotMembers];
   // Two different clusters may have been backed up under one name, so the snapshot must share a member.
-  const newest =
+  const newestSnapshot =
     snapshot &&
     (await findNewestSnapshot(snapshot.cluster, ({ etcd: { members } }) =>
       members.some(
@@ -57,13 +59,13 @@ export async function findOldMembers(
       ),
     ));
   const backupMembers =
-    newest?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
+    newestSnapshot?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
   // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
   // Otherwise the database was created from scratch, and the snapshot is used.
   const isLater =
     typeof data !== 'string' &&
-    backupMembers.some(({ id }) => inDatabase.some((databaseMember) => databaseMember.id === id)) &&
-    data.writtenAt.getTime() > Date.parse(newest?.time ?? '');
+    backupMembers.some(({ id }) => databaseMembers.some((databaseMember) => databaseMember.id === id)) &&
+    data.writtenAt.getTime() > Date.parse(newestSnapshot?.time ?? '');
   const allMembers = [
     ...liveMembers,
     ...knownMembers,
@@ -82,9 +84,9 @@ export async function findOldMembers(
       learner: member.learner && !voterIds.has(member.id),
     }));
   return {
-    inDatabase: withKnownNames(inDatabase),
-    last: withKnownNames(isLater || backupMembers.length === 0 ? inDatabase : backupMembers),
-    all: uniqueMembers(withKnownNames(allMembers)),
+    inDatabase: withKnownNames(databaseMembers),
+    last: withKnownNames(isLater || backupMembers.length === 0 ? databaseMembers : backupMembers),
+    all: listUniqueMembers(withKnownNames(allMembers)),
   };
 }
 
@@ -127,9 +129,9 @@ export function chooseNewMembers(
       members.filter((member) => !member.learner && member.name !== '' && member.peerUrls.length > 0),
     )
     .find((members) => members.some((member) => member.name === name));
-  const before = voters?.find((voter) => voter.name === name);
+  const previousVoter = voters?.find((voter) => voter.name === name);
   // This host's address may have changed.
-  const ownPeerUrls = host.peerUrls.length > 0 ? host.peerUrls : before?.peerUrls;
+  const ownPeerUrls = host.peerUrls.length > 0 ? host.peerUrls : previousVoter?.peerUrls;
   const members = alone
     ? new Map(ownPeerUrls && [[name, ownPeerUrls]])
     : initialCluster !== undefined
@@ -137,7 +139,7 @@ export function chooseNewMembers(
       : new Map(
           [...(voters ?? [])]
             .sort((a, b) => (a.name < b.name ? -1 : 1))
-            .map((member) => [member.name, member === before ? ownPeerUrls! : member.peerUrls]),
+            .map((member) => [member.name, member === previousVoter ? ownPeerUrls! : member.peerUrls]),
         );
   if (members.has(name)) return members;
   if (alone) {
@@ -173,11 +175,11 @@ export function listExcludedMembers(
 export function listMembersOfHosts(
   hosts: readonly { readonly name: string; readonly member: RecoverableMember }[],
 ): InitialCluster {
-  for (const [at, host] of hosts.entries()) {
-    const twin = hosts.slice(0, at).find(({ member }) => isSameMember(member, host.member));
-    if (twin === undefined) continue;
+  for (const [index, host] of hosts.entries()) {
+    const duplicateHost = hosts.slice(0, index).find(({ member }) => isSameMember(member, host.member));
+    if (duplicateHost === undefined) continue;
     throw new UsageError(
-      `The members on ${formatNameList([twin.name, host.name])} have the same name or peer URL.`,
+      `The members on ${formatNameList([duplicateHost.name, host.name])} have the same name or peer URL.`,
       'Name only the hosts of one cluster.',
     );
   }
@@ -235,7 +237,7 @@ export async function requireMembersStopped(
   });
 }
 
-export function uniqueMembers(members: readonly KnownMember[]): readonly KnownMember[] {
+export function listUniqueMembers(members: readonly KnownMember[]): readonly KnownMember[] {
   return members
     .filter(
       (member, at) => !members.slice(0, at).some((earlierMember) => isSameMember(earlierMember, member)),

@@ -2,7 +2,7 @@
 import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { formatCount, formatTime, isKlosetError, plural } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { alarmAndAuthWarnings } from '@etcd-kloset/restore';
+import { listAlarmAndAuthWarnings } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { formatDuration } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
@@ -165,7 +165,7 @@ export function listMemberWarnings({ data, cluster }: Pick<MemberState, 'data' |
   // A running etcd writes an alarm to its database slightly later than it raises it, so its answer is preferred.
   const alarms =
     cluster?.alarms?.map(({ memberId, type }) => ({ memberId, alarm: type })) ?? data.state.alarms;
-  return alarmAndAuthWarnings({ ...data.state, alarms }, 'member');
+  return listAlarmAndAuthWarnings({ ...data.state, alarms }, 'member');
 }
 
 /**

@@ -11,7 +11,7 @@ import {
   removeTree,
   requireBumpable,
   restoreToFile,
-  staticPodArchive,
+  buildStaticPodArchive,
   withOpenFolder,
 } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
@@ -87,14 +87,14 @@ export async function handOverToDistribution(
   );
 
   if (host !== undefined && !session.isLocal) {
-    const next = [describeCopyStep(session, host, point, procedure), ...procedure.commands];
+    const followUpSteps = [describeCopyStep(session, host, point, procedure), ...procedure.commands];
     // --json: with --ssh, for a distribution with its own restore procedure
-    report.answer({ ...document, distribution: host.member.kind, next }, () =>
+    report.answer({ ...document, distribution: host.member.kind, next: followUpSteps }, () =>
       [
         `${host.name} runs ${kind}, which restores etcd with its own commands. Nothing has been restored yet.`,
         ...memberAlternative,
         `${restorePointLine} To restore it (${procedure.source}):`,
-        formatCommands(next),
+        formatCommands(followUpSteps),
         ...neededFiles,
       ].join('\n\n'),
     );
@@ -105,16 +105,16 @@ export async function handOverToDistribution(
       ? path.resolve(file)
       : resolveHostPath({ root: path.resolve(options.hostRoot ?? '/') }, file).here;
   const file = path.join(toLocalPath(procedure.folder), procedure.file);
-  const { missing = [], lines = [] } =
+  const { missing: missingFiles = [], lines = [] } =
     (host && (await request.attached.compare(host, { host: host.member }))) ?? {};
   // The snapshot file is written last. It never overwrites a file, so an interrupted run can be repeated only while it does not exist.
   const phases: Phase[] = [
-    ...(missing.length === 0
+    ...(missingFiles.length === 0
       ? []
       : [
           {
-            what: `restore ${plural(missing.length, 'attached file')} that this host lacks`,
-            act: () => host!.run.restoreFiles(missing),
+            what: `restore ${plural(missingFiles.length, 'attached file')} that this host lacks`,
+            act: () => host!.run.restoreFiles(missingFiles),
           },
         ]),
     {
@@ -183,7 +183,7 @@ async function writeStaticPods(
   snapshot: OpenedSnapshot,
   file: string,
 ): Promise<void> {
-  const archive = await staticPodArchive(await readAttachments(snapshot, signal));
+  const archive = await buildStaticPodArchive(await readAttachments(snapshot, signal));
   if (archive === undefined) {
     report.warn(
       `the snapshot has no static pods attached, so you must copy ${file} from a backup that OpenShift made`,

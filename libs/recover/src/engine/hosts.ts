@@ -31,7 +31,10 @@ export function withHosts<Result>(
   const { options, report, signal, waits } = session;
   const inspectAndWork = async ({ hosts, unreachable }: ConnectedHosts<HostOperations>): Promise<Result> => {
     if (options.check !== true) await lockHosts(session, hosts);
-    return work({ hosts: await runOnAll(session, hosts, (host) => inspect(session, host)), unreachable });
+    return work({
+      hosts: await runOnAll(session, hosts, (host) => inspectRecoveryHost(session, host)),
+      unreachable,
+    });
   };
   if (session.isLocal) {
     const run = createLocalOperations(session);
@@ -70,7 +73,7 @@ function createLocalOperations({ options, report, ask, signal, waits }: Session)
   });
 }
 
-export async function inspect(
+export async function inspectRecoveryHost(
   { options }: Session,
   { name, run }: Pick<Host, 'name' | 'run'>,
 ): Promise<Host> {

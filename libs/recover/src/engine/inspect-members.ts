@@ -16,7 +16,7 @@ import { findMemberInFiles, type NewHostSetup } from '../host/set-up-new-kubeadm
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles, compareWithHost } from './attached-files.ts';
 import { hasLostData } from './choose-source.ts';
-import { type Host, inspect, noMemberError } from './hosts.ts';
+import { type Host, inspectRecoveryHost, noMemberError } from './hosts.ts';
 import { confirmPlan, formatPhases } from './phases.ts';
 import { planTools } from './provide-tools.ts';
 import { type Session } from './session.ts';
@@ -35,12 +35,12 @@ export function inspectMembers(
   snapshot: OpenedSnapshot | undefined,
   attachedFiles: AttachedFiles,
 ): Promise<MemberHost[]> {
-  const existing = hosts.flatMap(({ member }) => member ?? []);
+  const existingMembers = hosts.flatMap(({ member }) => member ?? []);
   const vacantAddresses = (snapshot?.summary.etcd.members ?? [])
     .filter(
       (oldMember) =>
         oldMember.peerUrls.length > 0 &&
-        !existing.some((existingMember) => isSameMember(existingMember, oldMember)),
+        !existingMembers.some((existingMember) => isSameMember(existingMember, oldMember)),
     )
     .map(({ peerUrls }) => parsePeerAddress(peerUrls));
   const isCompared = session.isLocal && session.options.recoveryPlan === undefined;
@@ -80,21 +80,26 @@ export async function setUpReplacementHost(
   const set = (await host.run.hasFile(MICROK8S)) ? undefined : await attachedFiles.readHostFiles('newest');
   if (set === undefined) throw noEtcdError(host);
   const { id, time } = set.summary;
-  const { missing, lines } = await compareWithHost(host, selectAttachments(set.files, undefined), id);
-  if (missing.length === 0) throw noEtcdError(host);
-  const member = await findMemberInFiles(missing);
+  const { missing: missingFiles, lines } = await compareWithHost(
+    host,
+    selectAttachments(set.files, undefined),
+    id,
+  );
+  if (missingFiles.length === 0) throw noEtcdError(host);
+  const member = await findMemberInFiles(missingFiles);
   if (member !== undefined) await requireReady(session, { ...host, member }, snapshot!.summary);
   session.report.explain(
     `${noEtcdError(host).message}.\nSnapshot ${id} of ${formatTime(time)} has the files of a host attached. Continue only if this host replaces that host, with the same name and address.`,
   );
   await confirmPlan(
     session,
-    [...lines, formatPhases(session, [{ what: `restore ${plural(missing.length, 'attached file')}` }])].join(
-      '\n',
-    ),
+    [
+      ...lines,
+      formatPhases(session, [{ what: `restore ${plural(missingFiles.length, 'attached file')}` }]),
+    ].join('\n'),
   );
-  await host.run.restoreFiles(missing);
-  const replacement = await inspect(session, host);
+  await host.run.restoreFiles(missingFiles);
+  const replacement = await inspectRecoveryHost(session, host);
   if (replacement.member === undefined) throw noEtcdError(replacement);
   return replacement;
 }
@@ -125,11 +130,11 @@ export function chooseNewestHost(
   hosts: readonly MemberHost[],
   summary: SnapshotSummary | undefined,
 ): MemberHost {
-  const rank = ({ state }: MemberHost): number => {
+  const rankHost = ({ state }: MemberHost): number => {
     if (typeof state.data === 'string') return 0;
     return hasLostData(state, summary) ? 1 : 2 + state.data.revision;
   };
-  return hosts.reduce((bestHost, host) => (rank(host) > rank(bestHost) ? host : bestHost));
+  return hosts.reduce((bestHost, host) => (rankHost(host) > rankHost(bestHost) ? host : bestHost));
 }
 
 export function formatHosts(

@@ -3,7 +3,7 @@ import { shellCommand, suggestCommand } from '@etcd-kloset/errors';
 import { type KnownMember, parseInitialCluster } from '@etcd-kloset/restore';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
-import { formatMemberName, quorumSize } from '../host/members.ts';
+import { formatMemberName, computeQuorumSize } from '../host/members.ts';
 import { type RecoveryPlan } from '../recovery-plan.ts';
 
 /** The new cluster. Its members are known even while a `--from-member` recovery has no plan yet. */
@@ -20,8 +20,8 @@ export function describeNewCluster(journal: Pick<Journal, 'plan' | 'members' | '
     };
   }
   const { cluster, snapshot, isEarlier, revision, members } = parseJournalPlan(journal);
-  const at = isEarlier ? ` at revision ${revision}` : '';
-  return { title: `Recovery of ${cluster} from snapshot ${snapshot}${at}`, members };
+  const revisionSuffix = isEarlier ? ` at revision ${revision}` : '';
+  return { title: `Recovery of ${cluster} from snapshot ${snapshot}${revisionSuffix}`, members };
 }
 
 /**
@@ -98,8 +98,8 @@ function canOldClusterKeepQuorum(
   const voters = oldMembers.filter(({ learner }) => !learner);
   const remainingVoterCount = voters.filter(({ name }) => members.has(name)).length;
   const newMemberCount = members.size - remainingVoterCount;
-  const recovered = Math.max(1, quorumSize(members.size) - newMemberCount);
-  return remainingVoterCount - recovered >= quorumSize(voters.length);
+  const recoveredCount = Math.max(1, computeQuorumSize(members.size) - newMemberCount);
+  return remainingVoterCount - recoveredCount >= computeQuorumSize(voters.length);
 }
 
 /**
@@ -115,12 +115,12 @@ export function listRejoinInstructions(
   via: string,
 ): string[] {
   const namedMembers = excluded.filter(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
-  const [first, ...otherMembers] = namedMembers;
-  if (first === undefined) return [];
+  const [firstMember, ...otherMembers] = namedMembers;
+  if (firstMember === undefined) return [];
   const names = namedMembers.map(formatMemberName);
   const rejoin = [
     `Before ${names.join(' or ')} is powered on, take it out of the load balancer and of clients' endpoints. It starts etcd on its old data.`,
-    `Power on ${first.name} only, and run: ${suggestCommand('recover', [], { ssh: via, rejoin: first.name })}${
+    `Power on ${firstMember.name} only, and run: ${suggestCommand('recover', [], { ssh: via, rejoin: firstMember.name })}${
       otherMembers.length === 0
         ? ''
         : `\n     When that has finished, do the same for ${otherMembers.map(formatMemberName).join(', then ')}.`
@@ -141,8 +141,8 @@ export function listRejoinInstructions(
   ].join(' ');
   return [
     ...rejoin,
-    `Or, without ssh or with a new host: stop etcd on ${first.name} and move its data directory away.` +
-      `\n     Add it on ${via}: ${etcdctl} member add ${first.name} --learner --peer-urls=${first.peerUrls.join(',')}` +
+    `Or, without ssh or with a new host: stop etcd on ${firstMember.name} and move its data directory away.` +
+      `\n     Add it on ${via}: ${etcdctl} member add ${firstMember.name} --learner --peer-urls=${firstMember.peerUrls.join(',')}` +
       '\n     Start its etcd with --initial-cluster-state existing and the --initial-cluster that `member add` printed.' +
       `\n     Promote it on ${via}: ${etcdctl} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
   ];

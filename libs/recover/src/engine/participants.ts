@@ -44,9 +44,12 @@ export async function startEtcdInTurn(
 ): Promise<void> {
   const waitingParticipants = [...participants];
   for (let isAnswering = true; isAnswering && waitingParticipants.length > 1;) {
-    const next = waitingParticipants.shift()!;
-    await runStepOnAll(session, [next], start);
-    isAnswering = await next.run.waitForPeerPort({ host: next.journal.host, timeoutMs: PEER_TIMEOUT_MS });
+    const nextParticipant = waitingParticipants.shift()!;
+    await runStepOnAll(session, [nextParticipant], start);
+    isAnswering = await nextParticipant.run.waitForPeerPort({
+      host: nextParticipant.journal.host,
+      timeoutMs: PEER_TIMEOUT_MS,
+    });
   }
   await runStepOnAll(session, waitingParticipants, start);
 }

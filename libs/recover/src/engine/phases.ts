@@ -19,9 +19,9 @@ export function formatNumbered(heading: string, items: readonly string[]): strin
 }
 
 export async function runPhases({ report, signal }: Session, phases: readonly Phase[]): Promise<void> {
-  for (const [at, { what, act }] of phases.entries()) {
+  for (const [index, { what: description, act }] of phases.entries()) {
     signal.throwIfAborted();
-    report.note(`step ${at + 1} of ${phases.length}: ${what}`);
+    report.note(`step ${index + 1} of ${phases.length}: ${description}`);
     await act();
   }
 }

@@ -14,7 +14,7 @@ import { type RevisionBumpChoices, type RestorePlan } from '@etcd-kloset/restore
 import { findJournalRevision, newJournal } from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
 import { countRestoredBytes } from '../host/preconditions.ts';
-import { newPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
+import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import {
@@ -25,7 +25,7 @@ import {
   type OldMembers,
   requireMemberInPlan,
   requireMembersStopped,
-  uniqueMembers,
+  listUniqueMembers,
 } from './choose-members.ts';
 import {
   chooseRecoverySource,
@@ -71,36 +71,36 @@ export async function planRecovery(
     snapshot !== undefined && (await isOtherClustersBackup(session, hosts, snapshot, attached));
   // Another cluster's snapshot says nothing about the members or the lost data of this one.
   const ownSnapshot = isOtherCluster ? undefined : snapshot;
-  const newest = chooseNewestHost(hosts, ownSnapshot?.summary);
+  const newestHost = chooseNewestHost(hosts, ownSnapshot?.summary);
   report.explain(formatHosts(session, hosts, snapshot?.summary, isOtherCluster));
-  listHostRemarks(session, connected, newest).forEach(report.explain);
+  listHostRemarks(session, connected, newestHost).forEach(report.explain);
   const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
 
   const bumpChoices = collectBumpChoices(session, hosts, givenPlan);
-  const assessed = request.point && (await assessRestorePoint(session, request.point, bumpChoices));
+  const assessment = request.point && (await assessRestorePoint(session, request.point, bumpChoices));
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, ownSnapshot, journal)),
   );
   const oldMembers = {
-    ...oldMembersByHost[hosts.indexOf(newest)]!,
-    all: uniqueMembers(oldMembersByHost.flatMap(({ all }) => all)),
+    ...oldMembersByHost[hosts.indexOf(newestHost)]!,
+    all: listUniqueMembers(oldMembersByHost.flatMap(({ all }) => all)),
   };
-  const source = await chooseSource(session, newest, assessed, ownSnapshot, oldMembers);
-  const point = source === 'snapshot' ? assessed : undefined;
+  const source = await chooseSource(session, newestHost, assessment, ownSnapshot, oldMembers);
+  const point = source === 'snapshot' ? assessment : undefined;
 
   const choices = {
     ...collectChoices(session, snapshot, point),
-    highestRevision: assessed?.highestRevision ?? bumpChoices.seenRevision ?? 0,
+    highestRevision: assessment?.highestRevision ?? bumpChoices.seenRevision ?? 0,
     isOtherCluster,
   };
   const members = givenPlan?.members ?? chooseMembers(session, hosts, source, oldMembers, choices);
-  if (isLocal) requireMemberInPlan(members, newest.member, report.warn);
+  if (isLocal) requireMemberInPlan(members, newestHost.member, report.warn);
   const plan =
     givenPlan ??
     (point &&
-      newPlan(
+      createRecoveryPlan(
         { summary: point.snapshot.summary, bumpRevision: point.bumpRevision },
-        newest.member.name,
+        newestHost.member.name,
         choices,
         members,
       ));
@@ -113,7 +113,7 @@ export async function planRecovery(
       attached,
       suggestRecoveryTo(session, point, { restoreManifests: true }),
     ));
-  const isDataLost = hasLostData(newest.state, ownSnapshot?.summary);
+  const isDataLost = hasLostData(newestHost.state, ownSnapshot?.summary);
   const participants = await listParticipants(session, hosts, point, attached, {
     ...newJournal({
       way: source,
@@ -139,14 +139,14 @@ export async function planRecovery(
     isResumed: false,
     lastMembers: oldMembers.last,
     warnings: [
-      ...(point?.warnings ?? listMemberWarnings(newest.state)),
+      ...(point?.warnings ?? listMemberWarnings(newestHost.state)),
       ...(versions?.warnings ?? []),
       ...otherClusterWarnings,
     ],
     lines: [
       point === undefined
-        ? `The data of ${newest.member.name}: ${describeMemberSource(newest.state, isDataLost)}`
-        : `Restore point: ${describeSnapshotSource(newest.state, point)}`,
+        ? `The data of ${newestHost.member.name}: ${describeMemberSource(newestHost.state, isDataLost)}`
+        : `Restore point: ${describeSnapshotSource(newestHost.state, point)}`,
       ...(versions?.lines ?? []),
     ],
   };
@@ -197,10 +197,10 @@ function chooseSource(
   const { options, report, ask, isLocal } = session;
   if (options.recoveryPlan !== undefined) return Promise.resolve('snapshot');
   const isPointNamed = (options.reference ?? options.revision ?? options.time) !== undefined;
-  const answering =
+  const respondingMembers =
     state.cluster?.members.flatMap(({ name, status }) => (status === undefined ? [] : [name])) ?? [];
   const silentMembers = last
-    .filter(({ learner, name }) => !learner && ![...answering, member.name, ''].includes(name))
+    .filter(({ learner, name }) => !learner && ![...respondingMembers, member.name, ''].includes(name))
     .map(({ name }) => name);
   return chooseRecoverySource({
     requested: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,

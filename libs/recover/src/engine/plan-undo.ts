@@ -38,7 +38,7 @@ export interface Undo {
 /** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
 export async function decideUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
   const oldData = await runOnAll(session, participants, ({ run, journal }) => run.readOldData(journal));
-  const newest = chooseSourceIndex(participants, oldData);
+  const sourceIndex = chooseSourceIndex(participants, oldData);
   const oldRevisions = oldData.flatMap((data) => data?.revision ?? []);
   const oldRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
   const interruptedJournal = participants.find(({ journal }) =>
@@ -47,11 +47,11 @@ export async function decideUndo(session: Session, participants: readonly Partic
   if (interruptedJournal !== undefined) {
     const { undoPlan, servedRevision = 0, undone = [] } = interruptedJournal;
     // An earlier release recorded the undo before it had made the copy.
-    const source = undoPlan !== undefined && !undone.includes('bump') ? participants[newest] : undefined;
+    const source = undoPlan !== undefined && !undone.includes('bump') ? participants[sourceIndex] : undefined;
     return { undoPlan, servedRevision, source, oldRevision, discardedRevisions: undefined, laterMembers: [] };
   }
-  const swapped = participants.filter(({ journal }) => mayHaveServed(journal));
-  const states = await runOnAll(session, swapped, ({ run, journal }) =>
+  const swappedParticipants = participants.filter(({ journal }) => mayHaveServed(journal));
+  const states = await runOnAll(session, swappedParticipants, ({ run, journal }) =>
     run.inspectMember({ member: journal.host }),
   );
   const journal = chooseRepresentativeJournal(participants);
@@ -61,10 +61,10 @@ export async function decideUndo(session: Session, participants: readonly Partic
     liveRevision,
     ...participants.map((participant) => findJournalRevision(participant.journal)),
   );
-  const swappedNames = swapped.map((participant) => participant.journal.host.name);
+  const swappedNames = swappedParticipants.map((participant) => participant.journal.host.name);
   const undoPlan = planBump(
     { ...journal, servedRevision },
-    oldData[newest],
+    oldData[sourceIndex],
     swappedNames,
     session.options.bumpRevision,
   );
@@ -74,9 +74,10 @@ export async function decideUndo(session: Session, participants: readonly Partic
   return {
     undoPlan,
     servedRevision,
-    source: undoPlan && participants[newest],
+    source: undoPlan && participants[sourceIndex],
     oldRevision,
-    discardedRevisions: swapped.length === 0 ? 0 : countWritesSince(swapped[0]!.journal, liveRevision),
+    discardedRevisions:
+      swappedParticipants.length === 0 ? 0 : countWritesSince(swappedParticipants[0]!.journal, liveRevision),
     laterMembers: session.isLocal
       ? runningNames.filter((name) => name !== host.name && !before.includes(name))
       : [],

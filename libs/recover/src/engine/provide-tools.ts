@@ -43,8 +43,8 @@ export async function planTools(
     const isUsed = restore !== undefined && options.etcdutl === undefined;
     return { ...target, etcd, inImage, tool: isUsed ? await target.run.identifyTool(restore) : undefined };
   });
-  const matches = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
-  const donor = hosts.find(({ tool }) => matches(tool));
+  const matchesVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
+  const donor = hosts.find(({ tool }) => matchesVersion(tool));
   const givenFile = options.etcdutl && (await requireLocalProgram(options.etcdutl));
   const givenTool = givenFile !== undefined && isLocal ? await findRestoreTool(givenFile, signal) : undefined;
   const pathTool =
@@ -53,15 +53,15 @@ export async function planTools(
       : undefined;
 
   const listCandidates = (host: (typeof hosts)[number]): Candidate[] => {
-    const fromThisMachine = (file: string, tool: RestoreTool | undefined): Candidate => ({
+    const toLocalCandidate = (file: string, tool: RestoreTool | undefined): Candidate => ({
       tool,
       install: () =>
         isLocal ? host.run.keepTool(file) : uploadTool(host, path.basename(file), createReadStream(file)),
     });
-    if (givenFile !== undefined) return [fromThisMachine(givenFile, givenTool)];
+    if (givenFile !== undefined) return [toLocalCandidate(givenFile, givenTool)];
     const { tool } = host;
     const ownCandidates = tool === undefined ? [] : [{ tool, install: () => host.run.keepTool(tool.path) }];
-    if (matches(tool)) return ownCandidates;
+    if (matchesVersion(tool)) return ownCandidates;
     if (donor?.tool !== undefined) {
       const { program, path: file } = donor.tool;
       return [
@@ -69,8 +69,8 @@ export async function planTools(
         ...ownCandidates,
       ];
     }
-    const isPathToolBetter = pathTool !== undefined && (tool === undefined || matches(pathTool));
-    return isPathToolBetter ? [fromThisMachine(pathTool.path, pathTool), ...ownCandidates] : ownCandidates;
+    const isPathToolBetter = pathTool !== undefined && (tool === undefined || matchesVersion(pathTool));
+    return isPathToolBetter ? [toLocalCandidate(pathTool.path, pathTool), ...ownCandidates] : ownCandidates;
   };
   const hostsWithoutTool = hosts.filter((host) => listCandidates(host).length === 0);
   if (hostsWithoutTool.length > 0) throw noToolError(session, hostsWithoutTool, version);
@@ -107,10 +107,10 @@ function noToolError(
   version: string | undefined,
 ): RecoverError {
   const inImage = isLocal ? hosts[0]!.inImage : undefined;
-  const where = isLocal ? ', and none on PATH' : ', neither on a host nor on this machine';
+  const locationPhrase = isLocal ? ', and none on PATH' : ', neither on a host nor on this machine';
   return new RecoverError(
     'recover.no-tool',
-    `found no etcdutl for ${formatNameList(hosts.map(({ name }) => name))}${where}`,
+    `found no etcdutl for ${formatNameList(hosts.map(({ name }) => name))}${locationPhrase}`,
     {
       advice:
         inImage === undefined
@@ -122,11 +122,11 @@ function noToolError(
 
 /** Finds an etcd server program for the target, which gets the donor's if it has none. @returns the function that installs it */
 export async function planEtcd(target: Target, donor: Target): Promise<() => Promise<string>> {
-  const find = async ({ run, member }: Target): Promise<string | undefined> =>
+  const findEtcdOnHost = async ({ run, member }: Target): Promise<string | undefined> =>
     (await run.findTools({ member, version: member.version })).etcd;
-  const ownFile = await find(target);
+  const ownFile = await findEtcdOnHost(target);
   if (ownFile !== undefined) return () => target.run.keepTool(ownFile);
-  const donorFile = await find(donor);
+  const donorFile = await findEtcdOnHost(donor);
   if (donorFile !== undefined) return () => uploadTool(target, 'etcd', receiveFile(donor.run, donorFile));
   throw new RecoverError('recover.no-tool', `found no etcd program on ${target.name} or ${donor.name}`, {
     advice: `Nothing was changed. Copy the etcd of the cluster's version to /usr/local/bin on ${target.name}.`,

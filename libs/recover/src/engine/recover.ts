@@ -69,28 +69,28 @@ async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
     });
   }
   if (options.undo === true) return undoRecovery(session, connected);
-  const undoing = hosts.find(({ journal }) => journal?.state === 'undoing');
-  if (undoing !== undefined) {
-    adviseOnUndoFailure(session, listJournalHolders(hosts, undoing.journal!));
-    throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoing.name}`);
+  const undoingHost = hosts.find(({ journal }) => journal?.state === 'undoing');
+  if (undoingHost !== undefined) {
+    adviseOnUndoFailure(session, listJournalHolders(hosts, undoingHost.journal!));
+    throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoingHost.name}`);
   }
   const interruptedJournal = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
   if (interruptedJournal === undefined)
     return withOpenStore(session, (sessionWithStore) => beginRecovery(sessionWithStore, connected));
   adviseOnRecoveryFailure(session, listJournalHolders(hosts, interruptedJournal));
-  const resume = async (current: Session): Promise<0 | 1> =>
+  const resumeInterruptedRecovery = async (current: Session): Promise<0 | 1> =>
     runRecovery(current, await resumeRecovery(current, connected, interruptedJournal));
   return needsStoreToResume(session, hosts, interruptedJournal)
-    ? withOpenStore(session, resume)
-    : resume(session);
+    ? withOpenStore(session, resumeInterruptedRecovery)
+    : resumeInterruptedRecovery(session);
 }
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
-  const first = connected.hosts[0]!;
-  const source = await openSource(session, first.journal);
-  const needsSetUp = session.isLocal && first.member === undefined;
+  const firstHost = connected.hosts[0]!;
+  const source = await openSource(session, firstHost.journal);
+  const needsSetUp = session.isLocal && firstHost.member === undefined;
   const hosts = needsSetUp
-    ? [await setUpReplacementHost(session, first, source.snapshot, source.attached)]
+    ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attached)]
     : connected.hosts;
   const distributionHost = hosts.find(hasOwnRestoreCommand);
   if (distributionHost !== undefined) return handOverToDistribution(session, distributionHost, source);

@@ -3,7 +3,7 @@ import { type KnownMember } from '@etcd-kloset/restore';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { hasControlPlanePods } from '../host/host-control.ts';
 import { parseJournalPlan } from '../host/journal.ts';
-import { recoveryFolderNames } from '../host/member-folders.ts';
+import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { type RecoveryStep } from '../host/steps.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type UnreachableHost } from '../ssh/connect-to-hosts.ts';
@@ -38,16 +38,16 @@ export interface Recovery {
 
 /** The steps that need the store, a program or disk space come before the old data is moved. */
 export function listRecoveryPhases(session: Session, { participants, attached, point }: Recovery): Phase[] {
-  const first = participants[0]!;
-  const { way, host, id, choices } = first.journal;
-  const withClients = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
+  const firstParticipant = participants[0]!;
+  const { way: recoveryMethod, host, id, choices } = firstParticipant.journal;
+  const controlPlaneHosts = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
   const hostsSuffix = onAllHosts(session);
   const toStep =
     (step: RecoveryStep): RunStep =>
     ({ run, journal }) =>
       run.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
   const runStep = (step: RecoveryStep): Promise<unknown> => runStepOnAll(session, participants, toStep(step));
-  const stop = `stop etcd${withClients.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
+  const stop = `stop etcd${controlPlaneHosts.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
 
   const saveMember: Phase[] = [
     {
@@ -66,18 +66,18 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
   const startClients: Phase = {
     what: `start the control plane${hostsSuffix}`,
     act: async () => {
-      const { members, revision, bumpRevision } = parseJournalPlan(first.journal);
+      const { members, revision, bumpRevision } = parseJournalPlan(firstParticipant.journal);
       // While other members wait for their turn, the control plane of their hosts may still run.
       if (members.size === participants.length) {
-        const { run, journal } = withClients[0]!;
+        const { run, journal } = controlPlaneHosts[0]!;
         await run.deleteStaleLeases({ host: journal.host, revision: revision + bumpRevision });
       }
-      await runStepOnAll(session, withClients, toStep('clients'));
+      await runStepOnAll(session, controlPlaneHosts, toStep('clients'));
       await runOnAll(session, participants, ({ run, journal }) => run.finishNewNode(journal));
     },
   };
   return [
-    ...(way === 'member' ? saveMember : []),
+    ...(recoveryMethod === 'member' ? saveMember : []),
     {
       what: `restore the snapshot${hostsSuffix}, beside the old data`,
       act: async () => {
@@ -91,20 +91,20 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
         runStepOnAll(session, participants, async (participant) => {
           const { run, journal } = participant;
           if (journal.done.includes('files')) return journal;
-          const { missing } = await attached.compare(participant, journal);
+          const { missing: missingFiles } = await attached.compare(participant, journal);
           return run.putFiles({
             journal,
-            attached: missing,
+            attached: missingFiles,
             replacements: await readReplacements(journal, attached),
           });
         }),
     },
     {
-      what: way === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stop,
+      what: recoveryMethod === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stop,
       act: () => runStep('stop'),
     },
     {
-      what: `move the old data to ${host.dataDir}/${recoveryFolderNames(id).before}; nothing is deleted`,
+      what: `move the old data to ${host.dataDir}/${getRecoveryFolderNames(id).before}; nothing is deleted`,
       act: () => runStep('aside'),
     },
     {
@@ -113,7 +113,7 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
     },
     { what: `start etcd${hostsSuffix}`, act: () => startEtcdInTurn(session, participants, toStep('start')) },
     { what: 'wait for etcd, and compare its hash with the snapshot', act: () => runStep('check') },
-    ...(withClients.length > 0 ? [startClients] : []),
+    ...(controlPlaneHosts.length > 0 ? [startClients] : []),
   ];
 }
 

@@ -8,7 +8,7 @@ import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
 import { type JoinState } from '../host/join-member.ts';
 import { newRecoveryId } from '../host/journal.ts';
-import { recoveryFolderNames, type RecoverableMember } from '../host/member-folders.ts';
+import { getRecoveryFolderNames, type RecoverableMember } from '../host/member-folders.ts';
 import { isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { unreachableError } from '../ssh/connect-to-hosts.ts';
@@ -33,78 +33,80 @@ interface ReturningHost extends MemberHost {
 export async function rejoinHosts(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
   const { options, report } = session;
   if (unreachable.length > 0) throw unreachableError(unreachable);
-  const inspected = await runOnAll(session, hosts, async (host): Promise<MemberHost> => {
+  const inspectedHosts = await runOnAll(session, hosts, async (host): Promise<MemberHost> => {
     if (host.member === undefined) throw noMemberError(host);
     return { ...host, member: host.member, state: await host.run.inspectMember({ member: host.member }) };
   });
-  const members = inspected.filter(({ name }) => !options.rejoin.includes(name));
-  const via = requireServing(members);
-  const cluster = via.state.cluster!;
-  const returning: ReturningHost[] = [];
-  for (const host of inspected.filter((host) => !members.includes(host))) {
+  const members = inspectedHosts.filter(({ name }) => !options.rejoin.includes(name));
+  const servingHost = requireServing(members);
+  const cluster = servingHost.state.cluster!;
+  const returningHosts: ReturningHost[] = [];
+  for (const host of inspectedHosts.filter((host) => !members.includes(host))) {
     const entry = cluster.members.find((member) => isSameMember(member, host.member));
     if (host.joinState === undefined && entry?.status !== undefined && !entry.learner) {
       report.explain(`${host.name} is already a member of this cluster.`);
       continue;
     }
-    requireNotRecoveredLater(host, via);
+    requireNotRecoveredLater(host, servingHost);
     await host.run.requireSpace({
       member: host.member,
-      bytes: typeof via.state.data === 'string' ? 0 : via.state.data.bytes,
+      bytes: typeof servingHost.state.data === 'string' ? 0 : servingHost.state.data.bytes,
     });
     const { clusterId } = cluster;
-    const resumed =
+    const resumedState =
       host.joinState?.clusterId === clusterId && entry !== undefined ? host.joinState : undefined;
-    const join = resumed ?? {
+    const join = resumedState ?? {
       id: newRecoveryId(),
       host: host.member,
       etcd: '',
       clusterId,
       stage: 'stopping',
     };
-    returning.push({
+    returningHosts.push({
       ...host,
       join,
-      installEtcd: resumed === undefined ? await planEtcd(host, via) : undefined,
+      installEtcd: resumedState === undefined ? await planEtcd(host, servingHost) : undefined,
     });
   }
 
-  const names = returning.map(({ name }) => name);
-  const phases = returning.length === 0 ? [] : listPhases(session, via, returning);
+  const names = returningHosts.map(({ name }) => name);
+  const phases = returningHosts.length === 0 ? [] : listPhases(session, servingHost, returningHosts);
   const document = { clusterId: cluster.clusterId, rejoined: names };
-  const text = `${formatNameList(names)} will join the cluster of ${via.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
+  const text = `${formatNameList(names)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
   const plan = { ...document, steps: phases.map(({ what }) => what) };
   if (phases.length > 0) await confirmPlan(session, text, plan);
   report.adviseOnFailure(
     () =>
-      `The cluster of ${via.name} was not stopped. The returning hosts may be stopped, and stay so until they have joined.\n` +
+      `The cluster of ${servingHost.name} was not stopped. The returning hosts may be stopped, and stay so until they have joined.\n` +
       `To resume: ${suggestForSameHosts(session, { rejoin: options.rejoin.join(',') })}`,
   );
   await runPhases(session, phases);
 
-  const presentMembers = [...cluster.members, ...inspected.map(({ member }) => member)];
+  const presentMembers = [...cluster.members, ...inspectedHosts.map(({ member }) => member)];
   const checks = await verifyCluster(session, {
-    hosts: [via, ...inspected.filter((host) => host !== via)].map(({ name, run, member }) => ({
-      name,
-      probes: run,
-      member,
-    })),
-    leftBehind: (via.journal?.oldMembers ?? []).filter(
+    hosts: [servingHost, ...inspectedHosts.filter((host) => host !== servingHost)].map(
+      ({ name, run, member }) => ({
+        name,
+        probes: run,
+        member,
+      }),
+    ),
+    leftBehind: (servingHost.journal?.oldMembers ?? []).filter(
       (oldMember) => !presentMembers.some((presentMember) => isSameMember(presentMember, oldMember)),
     ),
-    clusterName: via.journal?.choices.cluster,
+    clusterName: servingHost.journal?.choices.cluster,
     startsBackup: options.dryRun !== true,
   });
-  const next = returning.flatMap(({ name, member, join }) => [
+  const followUpSteps = returningHosts.flatMap(({ name, member, join }) => [
     ...(member.apiServer === undefined ? [] : [`Add ${name} to the load balancer again.`]),
-    `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${recoveryFolderNames(join.id).before}`,
+    `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${getRecoveryFolderNames(join.id).before}`,
   ]);
   // --json: with --rejoin
-  report.answer({ ...document, checks, next }, () =>
+  report.answer({ ...document, checks, next: followUpSteps }, () =>
     [
       ...(names.length === 0 ? [] : [`${formatNameList(names)} joined the cluster`, '']),
       formatChecks(checks),
-      ...(next.length === 0 ? [] : ['', formatNumbered('Next:', next)]),
+      ...(followUpSteps.length === 0 ? [] : ['', formatNumbered('Next:', followUpSteps)]),
     ].join('\n'),
   );
   return chooseExitCode(session, checks);
@@ -147,27 +149,27 @@ function listPhases(session: Session, via: MemberHost, returning: readonly Retur
 }
 
 function requireServing(members: readonly MemberHost[]): MemberHost {
-  const serving = members.filter(({ state }) => state.cluster?.quorum === true);
+  const servingHosts = members.filter(({ state }) => state.cluster?.quorum === true);
   const names = formatNameList(members.map(({ name }) => name));
   const advice =
     'Nothing was changed. In --ssh name only hosts of the recovered cluster, and in --rejoin the hosts that return.';
-  if (serving.length === 0)
+  if (servingHosts.length === 0)
     throw new RecoverError('recover.not-serving', `etcd is not serving on ${names}`, { advice });
-  if (new Set(serving.map(({ state }) => state.cluster!.clusterId)).size > 1) {
+  if (new Set(servingHosts.map(({ state }) => state.cluster!.clusterId)).size > 1) {
     throw new RecoverError('recover.other-plan', `${names} are in different clusters`, { advice });
   }
-  return serving[0]!;
+  return servingHosts[0]!;
 }
 
 /**
  * Detects swapped `--ssh` and `--rejoin` hosts, which would replace the recovered cluster with the old one.
  */
 function requireNotRecoveredLater(host: MemberHost, via: MemberHost): void {
-  const recoveredAt = ({ journal }: MemberHost): string =>
+  const getRecoveryTime = ({ journal }: MemberHost): string =>
     journal === undefined || journal.state === 'undone' ? '' : journal.startedAt;
   if (host.state.cluster?.quorum !== true || host.state.cluster.clusterId === via.state.cluster!.clusterId)
     return;
-  if (recoveredAt(host) <= recoveredAt(via)) return;
+  if (getRecoveryTime(host) <= getRecoveryTime(via)) return;
   throw new RecoverError(
     'recover.other-plan',
     `${host.name} serves a cluster that was recovered later than that of ${via.name}`,

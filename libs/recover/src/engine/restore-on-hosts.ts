@@ -18,7 +18,7 @@ import { planRevisionBump } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type MemberCopy } from '../host/copy-member.ts';
 import { type Journal, type NewClusterOptions, parseJournalPlan } from '../host/journal.ts';
-import { newPlan, serializePlan } from '../recovery-plan.ts';
+import { createRecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
 import { type Participant, updateJournals } from './participants.ts';
@@ -52,9 +52,9 @@ export async function restoreSnapshotOnHosts(
     prediction = predictHashAndAlarms(session, snapshot, plan.bumpRevision);
     prediction.catch(() => undefined);
   });
-  const predicted = await prediction;
+  const predictedResult = await prediction;
   await updateJournals(session, pendingParticipants, ({ done }) => ({
-    ...predicted,
+    ...predictedResult,
     done: [...done, 'restore'],
   }));
 }
@@ -70,11 +70,11 @@ export async function restoreOnHosts(
   options: NewClusterOptions,
   write: (destinations: readonly Destination[]) => Promise<void>,
 ): Promise<void> {
-  const discard = ({ run, journal }: Participant): Promise<void> =>
+  const discardPreparedData = ({ run, journal }: Participant): Promise<void> =>
     run.discardPrepared({ journal, kind: targetFolder });
   try {
     const destinations = await runOnAll(session, participants, async (participant) => {
-      await discard(participant);
+      await discardPreparedData(participant);
       return { host: participant.run, file: await participant.run.placeDatabase(participant.journal) };
     });
     await write(destinations);
@@ -88,7 +88,7 @@ export async function restoreOnHosts(
       }),
     );
   } catch (error) {
-    await Promise.allSettled(participants.map(discard));
+    await Promise.allSettled(participants.map(discardPreparedData));
     throw error;
   }
 }
@@ -157,8 +157,8 @@ async function findNewestMember(
     const { data } = await run.inspectMember({ member: journal.host });
     return typeof data === 'string' ? -1 : data.revision;
   });
-  const highest = Math.max(...revisions);
-  if (highest < 0) {
+  const highestRevision = Math.max(...revisions);
+  if (highestRevision < 0) {
     throw new RecoverError(
       'recover.no-member',
       `the data on ${formatNameList(participants.map(({ name }) => name))} cannot be read`,
@@ -167,9 +167,9 @@ async function findNewestMember(
       },
     );
   }
-  const newest = participants[revisions.indexOf(highest)]!;
-  session.report.note(`${newest.name} has the newest data`);
-  return newest;
+  const newestParticipant = participants[revisions.indexOf(highestRevision)]!;
+  session.report.note(`${newestParticipant.name} has the newest data`);
+  return newestParticipant;
 }
 
 /** Imports the copy as a snapshot. @returns the text of the recovery plan that restores it */
@@ -204,7 +204,7 @@ async function storeMemberCopy(
   );
   warnings.forEach(report.warn);
   return serializePlan(
-    newPlan(
+    createRecoveryPlan(
       { summary: snapshot.summary, bumpRevision },
       host.name,
       choices,

@@ -58,11 +58,11 @@ export async function resumeRecovery(
   const holders = listJournalHolders(hosts, foundJournal);
   // With --from-member only some hosts may have received the plan.
   const planText = holders.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
-  const shared = {
+  const sharedFields = {
     ...(await readMemberLists(holders[0]!)),
     ...(planText !== undefined && { plan: planText }),
   };
-  const interruptedJournal = { ...foundJournal, ...shared };
+  const interruptedJournal = { ...foundJournal, ...sharedFields };
   const cannotResumeError = (reason: string, advice?: string): RecoverError =>
     new RecoverError(
       'recover.under-way',
@@ -105,7 +105,7 @@ export async function resumeRecovery(
     const journal =
       holder === undefined
         ? await createLateJournal(host, interruptedJournal, attachedFiles)
-        : { ...holder.journal, ...shared };
+        : { ...holder.journal, ...sharedFields };
     if (!members.has(journal.host.name))
       throw cannotResumeError(`${host.name} is not part of it`, `Remove ${host.name} from --ssh.`);
     const participant = { name: host.name, run: host.run, journal, hasJournal: holder !== undefined };
@@ -212,16 +212,16 @@ async function readMemberLists({ run, journal }: Participant): Promise<Partial<J
 /** Says what the interrupted recovery does, if the command contradicts it. An option that is left out contradicts nothing. */
 async function findDifference(session: Session, journal: Journal): Promise<string | undefined> {
   const { options } = session;
-  const { choices, way } = journal;
+  const { choices, way: recoveryMethod } = journal;
   const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
   if ((options.cluster ?? choices.cluster) !== choices.cluster)
     return `restores ${choices.cluster}, not ${options.cluster!}`;
   if (options.recoveryPlan !== undefined && (await readPlan(options.recoveryPlan)).token !== plan?.token)
     return `does not follow the plan in ${options.recoveryPlan}`;
   const isOtherSource =
-    options.fromMember === true ? way !== 'member' : !(await isSamePoint(session, journal));
+    options.fromMember === true ? recoveryMethod !== 'member' : !(await isSamePoint(session, journal));
   if (isOtherSource)
-    return way === 'member'
+    return recoveryMethod === 'member'
       ? "restores a member's data"
       : `restores revision ${plan!.revision} from snapshot ${plan!.snapshot}`;
   const recordedOptions = [

@@ -3,8 +3,8 @@ import { describeError, formatCount, formatNameList, plural } from '@etcd-kloset
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check, formatChecks } from '../check-result.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
-import { recoveryFolderNames } from '../host/member-folders.ts';
-import { formatMemberName, quorumSize } from '../host/members.ts';
+import { getRecoveryFolderNames } from '../host/member-folders.ts';
+import { formatMemberName, computeQuorumSize } from '../host/members.ts';
 import { adviseOnRecoveryFailure } from './advise-on-failure.ts';
 import { listExcludedMembers, requireMembersStopped } from './choose-members.ts';
 import { suggestForSameHosts } from './commands.ts';
@@ -24,19 +24,23 @@ import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
 export async function runRecovery(session: Session, recovery: Recovery): Promise<0 | 1> {
   const { report, isLocal } = session;
   const { participants, unreachable } = recovery;
-  const first = participants[0]!;
-  const { members } = describeNewCluster(first.journal);
-  const excluded = listExcludedMembers(first.journal.oldMembers ?? [], members, first.journal.host);
+  const firstParticipant = participants[0]!;
+  const { members } = describeNewCluster(firstParticipant.journal);
+  const excludedMembers = listExcludedMembers(
+    firstParticipant.journal.oldMembers ?? [],
+    members,
+    firstParticipant.journal.host,
+  );
   let checks: Check[] = [];
   const verify: Phase = {
     what: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
     act: async () => {
       // While other hosts wait for their turn, the cluster cannot pass the checks.
-      if (listWaitingMembers(session, first.journal).length > 0) return;
+      if (listWaitingMembers(session, firstParticipant.journal).length > 0) return;
       checks = await verifyCluster(session, {
         hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
-        leftBehind: excluded,
-        clusterName: first.journal.choices.cluster,
+        leftBehind: excludedMembers,
+        clusterName: firstParticipant.journal.choices.cluster,
         startsBackup: true,
       });
     },
@@ -44,16 +48,20 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   const phases = [...listRecoveryPhases(session, recovery), verify];
   recovery.point?.notes.forEach(report.note);
   recovery.warnings.forEach(report.warn);
-  const text = [...(await formatPlan(session, recovery, excluded)), formatPhases(session, phases)].join('\n');
+  const text = [
+    ...(await formatPlan(session, recovery, excludedMembers)),
+    formatPhases(session, phases),
+  ].join('\n');
   await confirmPlan(session, text, {
-    ...describeRecovery(recovery, excluded),
+    ...describeRecovery(recovery, excludedMembers),
     steps: phases.map(({ what }) => what),
   });
   // The confirmation may have taken a long time, during which an excluded member could have started.
-  if (!first.journal.done.includes('start')) await requireMembersStopped(first, excluded, unreachable);
+  if (!firstParticipant.journal.done.includes('start'))
+    await requireMembersStopped(firstParticipant, excludedMembers, unreachable);
   adviseOnRecoveryFailure(session, participants);
   await runPhases(session, phases);
-  const planFile = isLocal ? await first.run.writePlanFile(first.journal) : undefined;
+  const planFile = isLocal ? await firstParticipant.run.writePlanFile(firstParticipant.journal) : undefined;
   // The journals are closed only after the checks. If the checks are interrupted, the same command then resumes them
   // instead of starting a second recovery.
   await updateJournals(session, participants, () => ({ state: 'done' })).catch((error: unknown) => {
@@ -63,27 +71,33 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
     );
   });
 
-  const { journal } = first;
+  const { journal } = firstParticipant;
   const { snapshot, token } = parseJournalPlan(journal);
-  const next = listNextSteps(session, recovery, excluded, planFile);
-  const ofThisHost = {
+  const followUpSteps = listNextSteps(session, recovery, excludedMembers, planFile);
+  const hostFields = {
     member: journal.host.name,
     serving: journal.isServing ?? null,
     dataDir: journal.host.dataDir,
-    oldData: oldDataFolder(journal),
+    oldData: getOldDataFolder(journal),
     recoveryPlan: planFile ?? null,
   };
   const cluster = { initialClusterToken: token, members: [...members.keys()] };
   // --json: after a recovery (member, serving, dataDir, oldData and recoveryPlan only without --ssh)
   report.answer(
-    { ...describeRecovery(recovery, excluded), ...cluster, ...(isLocal && ofThisHost), checks, next },
+    {
+      ...describeRecovery(recovery, excludedMembers),
+      ...cluster,
+      ...(isLocal && hostFields),
+      checks,
+      next: followUpSteps,
+    },
     () =>
       [
         isLocal
           ? `recovered ${journal.host.name} from snapshot ${snapshot}${formatServingStatus(journal, members.size)}`
           : `recovered ${formatNameList(participants.map(({ name }) => name))} from snapshot ${snapshot}`,
         ...(checks.length === 0 ? [] : [formatChecks(checks)]),
-        formatNumbered('Next:', next),
+        formatNumbered('Next:', followUpSteps),
       ].join('\n\n'),
   );
   return chooseExitCode(session, checks);
@@ -99,8 +113,8 @@ function listWaitingMembers({ isLocal }: Session, journal: Journal): string[] {
     : [];
 }
 
-function oldDataFolder({ host, id }: Journal): string {
-  return `${host.dataDir}/${recoveryFolderNames(id).before}`;
+function getOldDataFolder({ host, id }: Journal): string {
+  return `${host.dataDir}/${getRecoveryFolderNames(id).before}`;
 }
 
 function describeRecovery(
@@ -123,7 +137,7 @@ function describeRecovery(
       member: hostJournal.host.name,
       peerUrls: hostJournal.host.peerUrls,
       blank: hostJournal.newHost !== undefined,
-      oldData: oldDataFolder(hostJournal),
+      oldData: getOldDataFolder(hostJournal),
     })),
     unreachable,
     leftBehind: excluded.map(formatMemberName),
@@ -135,7 +149,7 @@ async function formatPlan(
   recovery: Recovery,
   excluded: readonly KnownMember[],
 ): Promise<string[]> {
-  const { participants, attached, isResumed, lastMembers } = recovery;
+  const { participants, attached: attachedFiles, isResumed, lastMembers } = recovery;
   const { journal } = participants[0]!;
   const cluster = describeNewCluster(journal);
   const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
@@ -153,7 +167,7 @@ async function formatPlan(
   ];
   for (const participant of participants.filter(({ journal: { done } }) => !done.includes('files'))) {
     const { newHost } = participant.journal;
-    const comparison = await attached.compare(participant, participant.journal);
+    const comparison = await attachedFiles.compare(participant, participant.journal);
     if (newHost === undefined) lines.push(...comparison.lines);
     else {
       lines.push(
@@ -210,7 +224,7 @@ function listNextSteps(
       : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
     ...(journal.nextSteps ?? []),
     `To undo the recovery: ${suggestForSameHosts(session, { undo: true })}`,
-    `When the cluster has worked for some days, delete the old data in ${oldDataFolder(journal)}${session.isLocal ? '' : ' on each host'}.`,
+    `When the cluster has worked for some days, delete the old data in ${getOldDataFolder(journal)}${session.isLocal ? '' : ' on each host'}.`,
   ];
 }
 
@@ -218,5 +232,5 @@ function formatServingStatus({ isServing }: Journal, members: number): string {
   if (isServing === undefined) return '';
   return isServing
     ? '; etcd is serving'
-    : `; etcd will serve once ${quorumSize(members)} of the ${members} members are recovered`;
+    : `; etcd will serve once ${computeQuorumSize(members)} of the ${members} members are recovered`;
 }

@@ -95,26 +95,26 @@ export interface Session extends RecoverRequest {
 /** Starts the notices about long waits. The caller must stop `waits` at the end. */
 export function startSession(request: RecoverRequest): Session {
   const { options, report, ask, confirm } = request;
-  const waits = new WaitNotices(report.note);
-  const asOutput =
+  const waitNotices = new WaitNotices(report.note);
+  const withOutputTracking =
     <Message>(print: (message: Message) => void) =>
     (message: Message): void => {
-      waits.noteOutput();
+      waitNotices.noteOutput();
       print(message);
     };
   return {
     ...request,
     report: {
       ...report,
-      note: asOutput(report.note),
-      warn: asOutput(report.warn),
-      explain: asOutput(report.explain),
-      progress: asOutput(report.progress),
+      note: withOutputTracking(report.note),
+      warn: withOutputTracking(report.warn),
+      explain: withOutputTracking(report.explain),
+      progress: withOutputTracking(report.progress),
     },
-    ask: ask && ((question) => waits.pauseFor(ask(question))),
-    confirm: (plan) => waits.pauseFor(confirm(plan)),
+    ask: ask && ((question) => waitNotices.pauseFor(ask(question))),
+    confirm: (plan) => waitNotices.pauseFor(confirm(plan)),
     isLocal: options.ssh.length === 0,
-    waits,
+    waits: waitNotices,
     opened: undefined,
     requireStore: () => {
       throw new UsageError('This step needs the store.', 'Give --store STORE and --key-file FILE.');

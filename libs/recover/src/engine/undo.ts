@@ -13,7 +13,7 @@ import {
 import { formatChecks } from '../check-result.ts';
 import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';
-import { recoveryFolderNames } from '../host/member-folders.ts';
+import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { type UndoStep } from '../host/steps.ts';
 import { receiveFile, sendFile } from '../ssh/transfer.ts';
 import { adviseOnUndoFailure } from './advise-on-failure.ts';
@@ -37,12 +37,12 @@ const REMOVE_FILES = 'remove the attached files that the recovery restored, unle
 
 export async function undoRecovery(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
   const { options, report, isLocal } = session;
-  const [last] = hosts
+  const [lastJournal] = hosts
     .flatMap(({ journal }) => (journal === undefined || journal.state === 'undone' ? [] : [journal]))
     .sort((a, b) => (a.startedAt < b.startedAt ? 1 : -1));
-  if (last === undefined) return removeFilesWithoutJournal(session, hosts);
+  if (lastJournal === undefined) return removeFilesWithoutJournal(session, hosts);
   const participants = hosts.flatMap(({ name, run, journal }): Participant[] =>
-    journal !== undefined && belongsToRecovery(journal, last)
+    journal !== undefined && belongsToRecovery(journal, lastJournal)
       ? [{ name, run, journal, hasJournal: true }]
       : [],
   );
@@ -51,10 +51,10 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
 
   const names = participants.map(({ name }) => name);
   // Without SSH, the other hosts are undone by their own commands.
-  const absentMembers = isLocal ? [] : listAbsentMembers(hosts, participants, last);
+  const absentMembers = isLocal ? [] : listAbsentMembers(hosts, participants, lastJournal);
   const phases = await listUndoPhases(session, participants, undo);
   const text = [
-    `This undoes the recovery of ${last.startedAt} on ${formatNameList(names)}: ${describeDiscardedWrites(undo.discardedRevisions)}.`,
+    `This undoes the recovery of ${lastJournal.startedAt} on ${formatNameList(names)}: ${describeDiscardedWrites(undo.discardedRevisions)}.`,
     ...(undo.laterMembers.length === 0
       ? []
       : [
@@ -69,7 +69,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     formatPhases(session, phases),
   ];
   requireConsentToExclude(session, absentMembers);
-  const document = { undone: last.id, hosts: names, unreachable };
+  const document = { undone: lastJournal.id, hosts: names, unreachable };
   await confirmPlan(session, text.join('\n'), { ...document, steps: phases.map(({ what }) => what) });
   adviseOnUndoFailure(session, participants);
   await runPhases(session, phases);
@@ -81,7 +81,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     ? await verifyCluster(session, {
         hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
         leftBehind: [],
-        clusterName: last.choices.cluster,
+        clusterName: lastJournal.choices.cluster,
         startsBackup: true,
         isEtcdStarting: isBumped,
       })
@@ -90,12 +90,12 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   const warnings = listUndoWarnings(participants, undo);
   const restoredData = await findRestoredData(participants[0]!);
   const { name: member, dataDir } = participants[0]!.journal.host;
-  const ofThisHost = { member, dataDir, restoredData: restoredData ?? null };
+  const hostFields = { member, dataDir, restoredData: restoredData ?? null };
   // --json: with --undo (member, dataDir and restoredData only without --ssh)
   report.answer(
     {
       ...document,
-      ...(isLocal && ofThisHost),
+      ...(isLocal && hostFields),
       bumpRevision: undo.undoPlan?.bumpRevision ?? 0,
       warnings,
       checks,
@@ -118,8 +118,8 @@ async function listUndoPhases(
   participants: readonly Participant[],
   undo: Undo,
 ): Promise<Phase[]> {
-  const first = participants[0]!;
-  const { host, id, choices } = first.journal;
+  const firstParticipant = participants[0]!;
+  const { host, id, choices } = firstParticipant.journal;
   const hostsSuffix = onAllHosts(session);
   const toStep =
     (step: UndoStep): RunStep =>
@@ -154,7 +154,7 @@ async function listUndoPhases(
     ...(undo.source === undefined ? [] : [copy]),
     stop,
     {
-      what: `move the recovered data to ${host.dataDir}/${recoveryFolderNames(id).undone}; nothing is deleted`,
+      what: `move the recovered data to ${host.dataDir}/${getRecoveryFolderNames(id).undone}; nothing is deleted`,
       act: () => runStep('aside'),
     },
     {
@@ -166,7 +166,7 @@ async function listUndoPhases(
       what: `start etcd and the control plane${hostsSuffix}`,
       act: async () => {
         await startEtcdInTurn(session, participants, toStep('start'));
-        if (undo.undoPlan !== undefined) await first.run.deleteStaleLeases({ host, revision });
+        if (undo.undoPlan !== undefined) await firstParticipant.run.deleteStaleLeases({ host, revision });
       },
     },
   ];
@@ -224,7 +224,7 @@ function describeDiscardedWrites(revisions: number | undefined): string {
 
 /** Returns the folder with the restored data, which the undo moved aside or the recovery never moved into place. */
 async function findRestoredData({ run, journal: { host, id } }: Participant): Promise<string | undefined> {
-  const { undone, ready } = recoveryFolderNames(id);
+  const { undone, ready } = getRecoveryFolderNames(id);
   for (const name of [undone, ready])
     if (await run.hasFile(`${host.dataDir}/${name}`)) return `${host.dataDir}/${name}`;
   return undefined;

@@ -134,9 +134,9 @@ export async function readReplacements(
   if (replacedFiles === undefined) return [];
   const { files, origin } = (await attachedFiles.readHostFiles('earlier'))!;
   const identity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
-  const adapted = adaptFilesToNewHost(selectFiles(files), origin!, identity).files;
+  const adaptedFiles = adaptFilesToNewHost(selectFiles(files), origin!, identity).files;
   return replacedFiles.map(
-    (file) => adapted.find(({ name }) => path.posix.basename(name) === path.posix.basename(file))!.bytes,
+    (file) => adaptedFiles.find(({ name }) => path.posix.basename(name) === path.posix.basename(file))!.bytes,
   );
 }
 

@@ -16,34 +16,34 @@ export async function verifyCluster(
   { clusterName, ...request }: VerifyRequest,
 ): Promise<Check[]> {
   const { options, report } = session;
-  const run = (cluster: Cluster | undefined): Promise<Check[]> =>
+  const runClusterChecks = (cluster: Cluster | undefined): Promise<Check[]> =>
     runChecks({ ...request, cluster, timeoutMs: options.checkTimeout }, session);
-  if (options.store === undefined) return run(undefined);
+  if (options.store === undefined) return runClusterChecks(undefined);
   const progress = { hasBegun: false };
   try {
     return await withOpenStore(session, async ({ requireStore }) => {
       const { store, ring } = requireStore();
       const clusters = await selectClusters(store, ring, options.cluster ?? clusterName);
       progress.hasBegun = true;
-      return run(clusters.length === 1 ? clusters[0] : undefined);
+      return runClusterChecks(clusters.length === 1 ? clusters[0] : undefined);
     });
   } catch (error) {
     if (progress.hasBegun || !isKlosetError(error)) throw error;
     report.warn(`backups are not checked: ${describeError(error)}`);
-    return run(undefined);
+    return runClusterChecks(undefined);
   }
 }
 
 /** A failed check gives exit code 1 with `--ssh`, `--check` or `--require-checks`. Other calls exit with 0, as existing scripts expect. */
 export function chooseExitCode(session: Session, checks: readonly Check[]): 0 | 1 {
   const { options, report, isLocal } = session;
-  const failed = checks.filter(hasFailed).map(({ name }) => name);
-  if (failed.length === 0) return 0;
-  const state = failed.some((name) => name === 'etcd' || name === 'api-server')
+  const failedChecks = checks.filter(hasFailed).map(({ name }) => name);
+  if (failedChecks.length === 0) return 0;
+  const state = failedChecks.some((name) => name === 'etcd' || name === 'api-server')
     ? 'the cluster is not confirmed to be up'
     : 'the cluster is up';
   report.warn(
-    `${state}, and these checks failed: ${formatNameList(failed)}. After the remedy, repeat them: ${suggestForSameHosts(session, { check: true })}`,
+    `${state}, and these checks failed: ${formatNameList(failedChecks)}. After the remedy, repeat them: ${suggestForSameHosts(session, { check: true })}`,
   );
   return (options.requireChecks ?? (!isLocal || options.check === true)) ? 1 : 0;
 }

@@ -4,7 +4,7 @@ import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { disarmRestoredAlarms } from './disarm-restored-alarms.ts';
 import { type Journal, parseJournalPlan } from './journal.ts';
-import { isSameMember, quorumSize } from './members.ts';
+import { isSameMember, computeQuorumSize } from './members.ts';
 import { fetchPeerCluster, isListening, resolveTlsPaths } from './probe-peer-ports.ts';
 
 /**
@@ -37,7 +37,7 @@ export async function checkMember(context: HostContext, journal: Journal): Promi
   const { report, signal } = context;
   const { host } = journal;
   const { members, madeOn } = parseJournalPlan(journal);
-  const quorum = quorumSize(members.size);
+  const quorum = computeQuorumSize(members.size);
   report.waitingFor('etcd is starting');
   await pollUntil(() => isListening(members.get(host.name)!), {
     intervalMs: POLL_MS,
@@ -86,12 +86,12 @@ export async function checkRestoredMember(context: HostContext, journal: Journal
   const { host, expected, alarms = [] } = journal;
   const names = [...parseJournalPlan(journal).members.keys()];
   // The order is recorded for a later host-by-host undo, which goes through the members in reverse.
-  const before = names.slice(0, names.indexOf(host.name));
+  const precedingNames = names.slice(0, names.indexOf(host.name));
   const client = await connectToMember(context, journal, { retryTimeoutMs: START_MS });
   if (client instanceof EtcdError) {
     if (!isConnectionSettingsError(client)) throw notServingError(`etcd is not serving: ${client.message}`);
     context.report.warn(`etcd runs, but refused the comparison with the snapshot: ${client.message}`);
-    return { before };
+    return { before: precedingNames };
   }
   try {
     const listedMembers = await client.members();
@@ -100,7 +100,7 @@ export async function checkRestoredMember(context: HostContext, journal: Journal
       throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
     if (expected !== undefined) await compareWithSnapshot(client, ownMember, expected, context);
     return {
-      before,
+      before: precedingNames,
       isServing: true,
       alarms: await disarmRestoredAlarms(client, listedMembers, alarms, context.report),
     };
@@ -127,9 +127,9 @@ async function findRecoveredMembers(
       return { name, is: peerCluster.clusterId === ownCluster.clusterId ? 'recovered' : 'old' };
     }),
   );
-  const namesWithState = (state: string): string[] =>
+  const listNamesWithState = (state: string): string[] =>
     answers.flatMap((answer) => (answer.is === state ? [answer.name] : []));
-  return { recovered: namesWithState('recovered'), unknown: namesWithState('unknown') };
+  return { recovered: listNamesWithState('recovered'), unknown: listNamesWithState('unknown') };
 }
 
 async function verifyServingMember(
@@ -143,13 +143,13 @@ async function verifyServingMember(
     if (expected !== undefined && ownMember !== undefined)
       await compareWithSnapshot(client, ownMember, expected, context);
     // A member has client URLs only once it has started.
-    const started = listedMembers.filter(
+    const startedMembers = listedMembers.filter(
       ({ name, clientUrls }) => name !== host.name && clientUrls.length > 0,
     );
-    if (ownMember !== undefined && started.length > 0)
-      await compareWithOtherMembers(client, ownMember, started, context);
+    if (ownMember !== undefined && startedMembers.length > 0)
+      await compareWithOtherMembers(client, ownMember, startedMembers, context);
     const remainingAlarms = await disarmRestoredAlarms(client, listedMembers, alarms, context.report);
-    return { before: started.map(({ name }) => name), isServing: true, alarms: remainingAlarms };
+    return { before: startedMembers.map(({ name }) => name), isServing: true, alarms: remainingAlarms };
   } finally {
     client.close();
   }
@@ -174,7 +174,7 @@ export async function connectToMember(
 ): Promise<EtcdClient | EtcdError> {
   const tls = resolveTlsPaths(files, host.tls);
   let failure: EtcdError | undefined;
-  const connect = async (): Promise<EtcdClient | EtcdError | undefined> => {
+  const tryConnect = async (): Promise<EtcdClient | EtcdError | undefined> => {
     try {
       return await connectEtcd({ endpoints: host.clientUrls, tls, onlyEndpoints: !others, signal });
     } catch (error) {
@@ -185,7 +185,7 @@ export async function connectToMember(
       return isConnectionSettingsError(error) ? error : undefined;
     }
   };
-  return pollUntil(connect, {
+  return pollUntil(tryConnect, {
     intervalMs: POLL_MS,
     timeoutMs: retryTimeoutMs,
     onTimeout: () => failure!,
@@ -240,7 +240,7 @@ async function compareWithOtherMembers(
   otherMembers: readonly Member[],
   { report }: HostContext,
 ): Promise<void> {
-  const equal = [ownMember.name];
+  const matchingMembers = [ownMember.name];
   try {
     const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
     const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
@@ -256,13 +256,13 @@ async function compareWithOtherMembers(
           },
         );
       }
-      equal.push(member.name);
+      matchingMembers.push(member.name);
     }
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     report.warn(`the members could not all be compared with each other: ${error.message}`);
   }
-  if (equal.length > 1) report.note(`${equal.join(' and ')} have the same data`);
+  if (matchingMembers.length > 1) report.note(`${matchingMembers.join(' and ')} have the same data`);
 }
 
 /**

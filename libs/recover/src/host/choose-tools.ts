@@ -60,7 +60,7 @@ export async function findHostTools(
   snapshot: string | undefined,
 ): Promise<HostTools> {
   const version = snapshot ?? member.version;
-  const choose = (allTools: readonly EtcdTool[]) => ({
+  const selectTools = (allTools: readonly EtcdTool[]) => ({
     ...selectRestoreTool(allTools, version),
     etcd: selectBestTool(
       allTools.filter((tool) => tool.program === 'etcd' && isNotFromImage(tool)),
@@ -68,11 +68,12 @@ export async function findHostTools(
     ),
   });
   const allTools = await findTools(files, member.dataDir);
-  const first = choose(allTools);
-  const fits = isSameMinor(first.tool?.version, version) && isSameMinor(first.etcd?.version, member.version);
-  const { tool, etcd, inImage } = fits
-    ? first
-    : choose([...allTools, ...(await copyToolsOfImage(files, member.image))]);
+  const firstChoice = selectTools(allTools);
+  const isCompatible =
+    isSameMinor(firstChoice.tool?.version, version) && isSameMinor(firstChoice.etcd?.version, member.version);
+  const { tool, etcd, inImage } = isCompatible
+    ? firstChoice
+    : selectTools([...allTools, ...(await copyToolsOfImage(files, member.image))]);
   return { restore: tool?.path, etcd: etcd?.path, inImage };
 }
 
@@ -83,16 +84,17 @@ export async function findHostTools(
 async function copyToolsOfImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
   if (image === undefined || !runsOnHostItself(files)) return [];
   const mount = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
-  const ctr = (...words: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...words]);
+  const runCtrImages = (...words: string[]) =>
+    runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...words]);
   try {
-    if (!(await ctr('mount', image, mount)).ok) return [];
+    if (!(await runCtrImages('mount', image, mount)).ok) return [];
     const copies: EtcdTool[] = [];
     for (const tool of await findTools({ root: mount }, undefined)) {
       copies.push({ ...tool, from: 'container', path: await copyTool(files, tool.path) });
     }
     return copies;
   } finally {
-    await ctr('unmount', '--rm', mount);
+    await runCtrImages('unmount', '--rm', mount);
     await rmdir(mount).catch(() => undefined);
   }
 }
@@ -182,13 +184,13 @@ export function selectBestTool(
   const requiredMinor = parseMinor(version);
   // Order: the nearest minor version, with older ones last; the host's own program; etcdutl before etcdctl;
   // the newest patch.
-  const versionDistance = (tool: EtcdTool): number => {
+  const computeVersionDistance = (tool: EtcdTool): number => {
     const minorDifference = parseMinor(tool.version) - requiredMinor;
     return minorDifference < 0 ? 1000 - minorDifference : minorDifference;
   };
   return [...tools].sort(
     (a, b) =>
-      versionDistance(a) - versionDistance(b) ||
+      computeVersionDistance(a) - computeVersionDistance(b) ||
       Number(isCapableHostTool(b)) - Number(isCapableHostTool(a)) ||
       Number(b.program === 'etcdutl') - Number(a.program === 'etcdutl') ||
       parsePatch(b.version) - parsePatch(a.version),

@@ -7,7 +7,7 @@ import { withOpenFolder, type KnownMember, removeTree } from '@etcd-kloset/resto
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { type Journal } from './journal.ts';
-import { recoveryFolderNames, type RecoverableMember } from './member-folders.ts';
+import { getRecoveryFolderNames, type RecoverableMember } from './member-folders.ts';
 import { runEtcdUntilReady } from './run-etcd.ts';
 
 /** A copy of a member's database that includes the entries of its raft log. */
@@ -32,7 +32,7 @@ export async function copyMember(
 ): Promise<MemberCopy> {
   const dataDir = resolveHostPath(files, source.dataDir).here;
   const walDir = source.walDir && resolveHostPath(files, source.walDir).here;
-  const copy = memberCopyPath(files, journal);
+  const copy = getMemberCopyPath(files, journal);
   report.waitingFor("copying etcd's data");
   await removeTree(copy);
   await mkdir(copy, { mode: 0o700 });
@@ -42,9 +42,9 @@ export async function copyMember(
   await withOpenFolder(copy, async (place) => {
     const member = path.join(place, 'member');
     // Links are followed: etcd would write to the member's own files through a copied one.
-    const copying = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
-    await cp(path.join(dataDir, 'member'), member, copying);
-    if (walDir !== undefined) await cp(walDir, path.join(member, 'wal'), copying);
+    const copyOptions = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
+    await cp(path.join(dataDir, 'member'), member, copyOptions);
+    if (walDir !== undefined) await cp(walDir, path.join(member, 'wal'), copyOptions);
     if (journal.tools.etcd === undefined) {
       report.warn(
         "this host has no etcd program to apply the write-ahead log, so the member's last writes may be missing",
@@ -61,11 +61,11 @@ export async function copyMember(
 }
 
 export function removeMemberCopy({ files }: Pick<HostContext, 'files'>, journal: Journal): Promise<void> {
-  return removeTree(memberCopyPath(files, journal));
+  return removeTree(getMemberCopyPath(files, journal));
 }
 
-function memberCopyPath(files: HostFiles, { host, id }: Journal): string {
-  return path.join(resolveHostPath(files, host.dataDir).here, recoveryFolderNames(id).saved);
+function getMemberCopyPath(files: HostFiles, { host, id }: Journal): string {
+  return path.join(resolveHostPath(files, host.dataDir).here, getRecoveryFolderNames(id).saved);
 }
 
 /**

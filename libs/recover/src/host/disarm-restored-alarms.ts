@@ -18,15 +18,15 @@ export async function disarmRestoredAlarms(
   if (restoredAlarms.length === 0) return [];
   const isFromRemovedMember = ({ memberId }: Alarm): boolean => !members.some(({ id }) => id === memberId);
   try {
-    const restored = (await client.alarms()).filter(isFromRemovedMember);
-    const noSpaceAlarms = restored.filter(({ type }) => type === 'NOSPACE');
+    const staleAlarms = (await client.alarms()).filter(isFromRemovedMember);
+    const noSpaceAlarms = staleAlarms.filter(({ type }) => type === 'NOSPACE');
     for (const alarm of noSpaceAlarms) await client.disarmAlarm(alarm);
     if (noSpaceAlarms.length > 0) {
       report.note(
         'the restored NOSPACE alarm is disarmed, so etcd accepts writes. Unless the old database was only fragmented, raise --quota-backend-bytes',
       );
     }
-    const remainingAlarms = restored.filter(({ type }) => type !== 'NOSPACE').map(({ type }) => type);
+    const remainingAlarms = staleAlarms.filter(({ type }) => type !== 'NOSPACE').map(({ type }) => type);
     if (remainingAlarms.includes('CORRUPT')) {
       report.warn(
         'the CORRUPT alarm was restored with the data, so etcd rejects almost every request. All members now have the same data. ' +

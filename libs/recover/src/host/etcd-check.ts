@@ -36,16 +36,16 @@ export async function checkEtcd(
     const { clusterId } = client;
     const tls = resolveTlsPaths(context.files, host.tls);
     const answers = await Promise.all(knownMembers.map(({ peerUrls }) => fetchPeerCluster(peerUrls, tls)));
-    const strangers = knownMembers
+    const otherClusterMembers = knownMembers
       .filter((_, at) => ![undefined, clusterId].includes(answers[at]?.clusterId))
       .map(formatMemberName);
     const otherNames = others.map(({ name }) => name);
-    if (strangers.length === 0)
+    if (otherClusterMembers.length === 0)
       return { clusterId, check: await compareMembers(client, host.name, otherNames) };
-    const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: strangers.join(',') })}`;
+    const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: otherClusterMembers.join(',') })}`;
     return {
       clusterId,
-      check: failedCheck(`a second etcd cluster runs on ${formatNameList(strangers)}`, remedy),
+      check: failedCheck(`a second etcd cluster runs on ${formatNameList(otherClusterMembers)}`, remedy),
     };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;

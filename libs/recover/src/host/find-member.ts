@@ -20,13 +20,13 @@ export async function explainMissingMember(
   files: HostFiles,
   { distribution, member }: MemberOptions,
 ): Promise<string | undefined> {
-  const byHand =
+  const manualSteps =
     'stop it, make a data directory with `restore --data-dir`, move that into place, and start it again.';
   if (await existsOnHost(files, MICROK8S)) {
-    return `This host runs MicroK8s, whose snap starts its datastore from a script that \`recover\` cannot control. If that datastore is etcd and not dqlite, ${byHand}`;
+    return `This host runs MicroK8s, whose snap starts its datastore from a script that \`recover\` cannot control. If that datastore is etcd and not dqlite, ${manualSteps}`;
   }
   if (distribution === undefined && member === undefined) return undefined;
-  return `No manifest or unit here starts etcd directly or with \`docker run\`. If a script or a container engine starts it, ${byHand}`;
+  return `No manifest or unit here starts etcd directly or with \`docker run\`. If a script or a container engine starts it, ${manualSteps}`;
 }
 
 /**
@@ -52,27 +52,32 @@ export async function findMember(
   options: MemberOptions,
 ): Promise<RecoverableMember | { readonly searched: readonly string[] }> {
   const kind = options.distribution === 'talos' ? undefined : options.distribution;
-  const { member, looked, missing, warnings } = await detectEtcdMember(files, {
+  const {
+    member,
+    looked: searchedLocations,
+    missing: missingFiles,
+    warnings,
+  } = await detectEtcdMember(files, {
     kind,
     member: options.member,
   });
   warnings.forEach(report.warn);
-  if (member === undefined) return { searched: looked };
+  if (member === undefined) return { searched: searchedLocations };
   // Command-line options override the detected values.
   const { name, initialAdvertisePeerUrls, dataDir, walDir } = options;
   const settings = { name, initialAdvertisePeerUrls, dataDir };
-  const questions = missing
+  const questions = missingFiles
     .map((setting) => MISSING[setting])
     .filter(({ option }) => settings[option] === undefined);
   for (const { option, question } of questions) {
     settings[option] = (await ask?.(question))?.trim() || undefined;
   }
-  const unspecified = questions.filter(({ option }) => settings[option] === undefined);
-  if (unspecified.length > 0) {
+  const unansweredQuestions = questions.filter(({ option }) => settings[option] === undefined);
+  if (unansweredQuestions.length > 0) {
     throw new RecoverError(
       'recover.no-member',
       `some settings of this host's member cannot be read from ${member.configuredIn}`,
-      { advice: `Add ${unspecified.map(({ flag }) => flag).join(' ')}.` },
+      { advice: `Add ${unansweredQuestions.map(({ flag }) => flag).join(' ')}.` },
     );
   }
   return {

@@ -50,7 +50,7 @@ export async function stopEtcdAndControlPlane({
 }: MemberContext): Promise<void> {
   for (const manifest of member.manifests) await disableStaticPod(files, member, manifest);
   if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
-  const heldManifests = member.manifests.map((manifest) => heldManifestPath(files, member, manifest));
+  const heldManifests = member.manifests.map((manifest) => getHeldManifestPath(files, member, manifest));
   const start = Date.now();
   let runningProcesses: string[] = [];
   const hasStopped = async (): Promise<boolean> => {
@@ -140,12 +140,12 @@ export async function startControlPlanePods(
   { files, member }: Pick<MemberContext, 'files' | 'member'>,
   waitForApiServer?: () => Promise<void>,
 ): Promise<void> {
-  const { first = [], last = [] } = Object.groupBy(member.manifests, (manifest) =>
+  const { first = [], last: lastManifests = [] } = Object.groupBy(member.manifests, (manifest) =>
     path.basename(manifest).includes('controller-manager') ? 'last' : 'first',
   );
   for (const manifest of first) await enableStaticPod(files, member, manifest);
-  if (last.length > 0) await waitForApiServer?.();
-  for (const manifest of last) await enableStaticPod(files, member, manifest);
+  if (lastManifests.length > 0) await waitForApiServer?.();
+  for (const manifest of lastManifests) await enableStaticPod(files, member, manifest);
 }
 
 export async function hasMemberFolder(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
@@ -163,13 +163,13 @@ async function disableStaticPod(
 ): Promise<void> {
   const { active, detected, disabled } = resolveManifestPaths(files, member, manifest);
   // A manifest that the operator had already moved away is held too, and later started with the others.
-  const from = (await exists(active)) ? active : detected;
-  if (from === disabled || !(await exists(from))) return;
+  const sourcePath = (await pathExists(active)) ? active : detected;
+  if (sourcePath === disabled || !(await pathExists(sourcePath))) return;
   await withManifestMoveError(manifest, async () => {
     await mkdir(path.dirname(disabled), { recursive: true, mode: 0o700 });
     // Keep a manifest that an earlier recovery held and never released, because a new one had replaced it.
-    if (await exists(disabled)) await rename(disabled, `${disabled}.${new Date().toISOString()}`);
-    await rename(from, disabled);
+    if (await pathExists(disabled)) await rename(disabled, `${disabled}.${new Date().toISOString()}`);
+    await rename(sourcePath, disabled);
   });
 }
 
@@ -177,7 +177,7 @@ async function disableStaticPod(
 async function enableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
   const { active, disabled } = resolveManifestPaths(files, member, manifest);
   // Never overwrite a manifest that the operator has put there in the meantime.
-  if (!(await exists(disabled)) || (await exists(active))) return;
+  if (!(await pathExists(disabled)) || (await pathExists(active))) return;
   await withManifestMoveError(manifest, async () => {
     await mkdir(path.dirname(active), { recursive: true });
     await rename(disabled, active);
@@ -185,7 +185,7 @@ async function enableStaticPod(files: HostFiles, member: RecoverableMember, mani
 }
 
 /** Returns the path of a manifest while its pod is stopped. */
-export function heldManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
+export function getHeldManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
   return resolveManifestPaths(files, member, manifest).disabled;
 }
 
@@ -222,7 +222,7 @@ async function withManifestMoveError(manifest: string, move: () => Promise<void>
   }
 }
 
-async function exists(file: string): Promise<boolean> {
+async function pathExists(file: string): Promise<boolean> {
   return (await stat(file).catch(() => undefined)) !== undefined;
 }
 
@@ -245,18 +245,18 @@ async function stopUnit(files: HostFiles, unit: string, signal: AbortSignal): Pr
   const file = dropInPath(files, unit);
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, HOLD_DROP_IN);
-  await systemctl(['daemon-reload'], signal);
-  await systemctl(['stop', unit], signal);
+  await runSystemctl(['daemon-reload'], signal);
+  await runSystemctl(['stop', unit], signal);
 }
 
 async function startUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
   await rm(dropInPath(files, unit), { force: true });
-  await systemctl(['daemon-reload'], signal);
+  await runSystemctl(['daemon-reload'], signal);
   // Without `--no-block`, systemctl would wait until etcd serves, which needs the other members.
-  await systemctl(['start', '--no-block', unit], signal);
+  await runSystemctl(['start', '--no-block', unit], signal);
 }
 
-async function systemctl(words: readonly string[], signal: AbortSignal): Promise<void> {
+async function runSystemctl(words: readonly string[], signal: AbortSignal): Promise<void> {
   const { ok, stderr } = await runOnHost('systemctl', words, signal);
   if (ok) return;
   const unit = words.at(-1)!;

@@ -39,8 +39,12 @@ export async function lockHost(
   const address = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(files.root)).digest('hex').slice(0, 16)}`;
   let firstAnswer: LockHolder | undefined;
   const tryLock = async (): Promise<Server | undefined> => {
-    const since = new Date().toISOString();
-    const server = await listen(address, () => ({ operator, since, heartbeat: readHeartbeat() }));
+    const lockedAt = new Date().toISOString();
+    const server = await tryListen(address, () => ({
+      operator,
+      since: lockedAt,
+      heartbeat: readHeartbeat(),
+    }));
     if (server !== undefined) return server;
     const holder = await askHolder(address);
     if (firstAnswer?.since !== holder?.since) firstAnswer = holder;
@@ -54,7 +58,7 @@ export async function lockHost(
 }
 
 /** @returns undefined if another process has the address */
-async function listen(address: string, describe: () => LockHolder): Promise<Server | undefined> {
+async function tryListen(address: string, describe: () => LockHolder): Promise<Server | undefined> {
   const server = createServer((socket) =>
     socket.on('error', () => undefined).end(JSON.stringify(describe())),
   ).unref();

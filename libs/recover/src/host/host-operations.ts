@@ -35,7 +35,7 @@ import {
 import {
   listMemberFolders,
   type RecoverableMember,
-  recoveryFolderNames,
+  getRecoveryFolderNames,
   withDataInSubfolder,
 } from './member-folders.ts';
 import { findRunningMembers } from './members.ts';
@@ -98,19 +98,21 @@ function createInspectOperations(context: HostContext) {
     identifyTool: (file: string) => findRestoreTool(file, signal),
     /** Attached files can contain private keys, so the caller may leave their content out. */
     async compareFiles(attachedFiles: readonly AttachedFile[]) {
-      const { missing, different, present, elsewhere } = await compareAttachmentsWithHost(
-        attachedFiles,
-        files.root,
-      );
+      const {
+        missing: missingFiles,
+        different: differingFiles,
+        present: presentFiles,
+        elsewhere,
+      } = await compareAttachmentsWithHost(attachedFiles, files.root);
       const sha256s: Record<string, string> = {};
-      for (const name of [...different, ...present])
+      for (const name of [...differingFiles, ...presentFiles])
         sha256s[name] = hash('sha256', await readFile(resolveHostPath(files, name).here).catch(() => ''));
-      return { missing: missing.map(({ name }) => name), sha256s, elsewhere };
+      return { missing: missingFiles.map(({ name }) => name), sha256s, elsewhere };
     },
     /** Reads the members from the data that a recovery has moved aside, or is about to. */
     async readOldMembers({ host, id }: Journal): Promise<readonly KnownMember[]> {
       const { here } = resolveHostPath(files, host.dataDir);
-      const movedAside = await readKnownMembers(path.join(here, recoveryFolderNames(id).before));
+      const movedAside = await readKnownMembers(path.join(here, getRecoveryFolderNames(id).before));
       const members = typeof movedAside === 'string' ? await readKnownMembers(here) : movedAside;
       return typeof members === 'string' ? [] : members;
     },
@@ -119,7 +121,7 @@ function createInspectOperations(context: HostContext) {
 
 function createRecoveryOperations(context: HostContext) {
   const { files } = context;
-  const incomingFolder = ({ host }: Journal): string =>
+  const getIncomingFolder = ({ host }: Journal): string =>
     path.join(listMemberFolders(files, host)[0]!, `${OWN_PREFIX}incoming`);
   return {
     async writeJournal(journal: Journal): Promise<Journal> {
@@ -132,9 +134,9 @@ function createRecoveryOperations(context: HostContext) {
     /** @returns where a database should be written: on etcd's own disk, which was checked for space */
     async placeDatabase(journal: Journal): Promise<string> {
       await makeFolder(listMemberFolders(files, journal.host)[0]!, journal.host);
-      await removeTree(incomingFolder(journal));
-      await mkdir(incomingFolder(journal), { mode: 0o700 });
-      return path.join(incomingFolder(journal), 'db');
+      await removeTree(getIncomingFolder(journal));
+      await mkdir(getIncomingFolder(journal), { mode: 0o700 });
+      return path.join(getIncomingFolder(journal), 'db');
     },
     async restoreDatabase(request: {
       journal: Journal;
@@ -148,19 +150,19 @@ function createRecoveryOperations(context: HostContext) {
           context,
           journal,
           source,
-          recoveryFolderNames(journal.id)[into],
+          getRecoveryFolderNames(journal.id)[into],
           options,
         );
       } finally {
-        await removeTree(incomingFolder(journal));
+        await removeTree(getIncomingFolder(journal));
       }
     },
     /** Removes data that was prepared but never used, including that of earlier attempts. */
     async discardPrepared({ journal, kind }: { journal: Journal; kind: 'ready' | 'bumped' }): Promise<void> {
-      await removeTree(incomingFolder(journal));
+      await removeTree(getIncomingFolder(journal));
       for (const folder of listMemberFolders(files, journal.host)) {
         for (const name of await readdir(folder).catch(() => []))
-          if (name.startsWith(recoveryFolderNames('')[kind])) await removeTree(path.join(folder, name));
+          if (name.startsWith(getRecoveryFolderNames('')[kind])) await removeTree(path.join(folder, name));
       }
     },
     /** The step `files`. @param replacements the content of the journal's `replacedFiles` */
@@ -169,8 +171,8 @@ function createRecoveryOperations(context: HostContext) {
       attached: readonly AttachedFile[];
       replacements: readonly Uint8Array[];
     }): Promise<Journal> {
-      const { journal, attached, replacements } = request;
-      await restoreAttachedFiles(context, attached, journal.id);
+      const { journal, attached: attachedFiles, replacements } = request;
+      await restoreAttachedFiles(context, attachedFiles, journal.id);
       if (journal.newHost !== undefined) await issueHostCertificates(context, journal.newHost);
       if (journal.replacedFiles !== undefined) await stageReplacements(files, journal, replacements);
       return writeJournal(files, { ...journal, done: [...journal.done, 'files'] });
@@ -194,7 +196,7 @@ function createRecoveryOperations(context: HostContext) {
       return copyMember(
         context,
         journal,
-        data === 'old' ? withDataInSubfolder(host, recoveryFolderNames(id).before) : host,
+        data === 'old' ? withDataInSubfolder(host, getRecoveryFolderNames(id).before) : host,
       );
     },
     removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
@@ -207,10 +209,10 @@ function createJoinOperations(context: HostContext) {
   type Change = Record<'via' | 'member', RecoverableMember>;
   return {
     async retireOldMember(state: joining.JoinState): Promise<joining.JoinState> {
-      const retired = await joining.retireOldMember(context, state);
+      const retirementResult = await joining.retireOldMember(context, state);
       // The journal is removed, because undoing or resuming an earlier recovery would restart an old cluster.
       await removeJournal(files);
-      return retired;
+      return retirementResult;
     },
     addLearner: ({ via, member }: Change) => joining.addLearner(context, via, member),
     promoteLearner: ({ via, member }: Change) => joining.promoteLearner(context, via, member),

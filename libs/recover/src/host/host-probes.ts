@@ -54,10 +54,10 @@ export function createHostProbes(context: HostContext): HostProbes {
         context.report.warn(describeError(error));
         return undefined;
       });
-      const local = credentials && (await findApiServer(files))?.url;
-      return credentials === undefined || local === undefined
+      const localServerUrl = credentials && (await findApiServer(files))?.url;
+      return credentials === undefined || localServerUrl === undefined
         ? undefined
-        : { local, endpoint: credentials.server };
+        : { local: localServerUrl, endpoint: credentials.server };
     },
     async getFromApiServer({ server, path }) {
       try {
@@ -87,10 +87,10 @@ function httpsGet(url: string, options: https.RequestOptions): Promise<ApiAnswer
   return new Promise((resolve, reject) => {
     const request = https.get(url, { ...options, headers, agent: false, timeout: REQUEST_MS }, (response) => {
       text(response).then((body) => {
-        const ok = response.statusCode === 200;
+        const isSuccess = response.statusCode === 200;
         // A failing /readyz lists every check, with [-] before those that fail.
         const reason = body.match(/^\[-\]\S+/gm)?.join(' ') ?? body.slice(0, 200).trim();
-        resolve({ ok, text: ok ? body : `HTTP ${response.statusCode!} ${reason}` });
+        resolve({ ok: isSuccess, text: isSuccess ? body : `HTTP ${response.statusCode!} ${reason}` });
       }, reject);
     });
     request.on('error', reject).on('timeout', () => request.destroy(new Error('the request timed out')));

@@ -17,7 +17,7 @@ import {
   withDataInSubfolder,
   moveIntoSubfolder,
   moveOutOfSubfolder,
-  recoveryFolderNames,
+  getRecoveryFolderNames,
   type RecoverableMember,
 } from './member-folders.ts';
 import { isSameMember } from './members.ts';
@@ -60,7 +60,7 @@ export async function retireOldMember(
   await writeJoinState(files, state);
   await stopEtcdAndControlPlane({ files, member: state.host, report, signal });
   for (const folder of listMemberFolders(files, state.host))
-    await moveIntoSubfolder(folder, recoveryFolderNames(state.id).before);
+    await moveIntoSubfolder(folder, getRecoveryFolderNames(state.id).before);
   return writeJoinState(files, { ...state, stage: 'emptied' });
 }
 
@@ -74,8 +74,8 @@ export async function syncDataAsLearner(
   members: string,
 ): Promise<JoinState> {
   const { host, id, etcd } = state;
-  const { ready } = recoveryFolderNames(id);
-  const staged = withDataInSubfolder(host, ready);
+  const { ready } = getRecoveryFolderNames(id);
+  const stagedHost = withDataInSubfolder(host, ready);
   const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
   const folders = listMemberFolders(files, host);
   for (const folder of folders) {
@@ -83,8 +83,8 @@ export async function syncDataAsLearner(
     await mkdir(path.join(folder, ready), { recursive: true, mode: 0o700 });
   }
   const flags = [
-    ...[`--name=${host.name}`, `--data-dir=${toLocalPath(staged.dataDir)}`],
-    ...(staged.walDir === undefined ? [] : [`--wal-dir=${toLocalPath(staged.walDir)}`]),
+    ...[`--name=${host.name}`, `--data-dir=${toLocalPath(stagedHost.dataDir)}`],
+    ...(stagedHost.walDir === undefined ? [] : [`--wal-dir=${toLocalPath(stagedHost.walDir)}`]),
     ...[`--initial-cluster=${members}`, '--initial-cluster-state=existing'],
     `--initial-advertise-peer-urls=${host.peerUrls.join(',')}`,
     `--advertise-client-urls=${host.clientUrls.at(-1)!}`,
@@ -107,7 +107,7 @@ export async function moveSyncedDataIntoPlace(
   { host, id }: JoinState,
 ): Promise<void> {
   for (const folder of listMemberFolders(files, host).reverse())
-    await moveOutOfSubfolder(folder, recoveryFolderNames(id).ready);
+    await moveOutOfSubfolder(folder, getRecoveryFolderNames(id).ready);
 }
 
 /** etcd refuses membership changes for some seconds after a member has connected, and a promotion until the learner is in sync. */
@@ -131,9 +131,9 @@ export function addLearner(
       await client.removeMember(staleMember);
     await client.addLearner(joining.peerUrls);
     const members = await client.members();
-    const memberName = (member: Member): string =>
+    const getMemberName = (member: Member): string =>
       isSameMember(member, joining) ? joining.name : member.name || member.id;
-    return formatInitialCluster(new Map(members.map((member) => [memberName(member), member.peerUrls])));
+    return formatInitialCluster(new Map(members.map((member) => [getMemberName(member), member.peerUrls])));
   });
 }
 

@@ -107,13 +107,13 @@ export function newJournal(
   };
 }
 
-function journalFile({ root }: HostFiles): string {
+function getJournalFile({ root }: HostFiles): string {
   return path.join(root, STATE_FOLDER, 'recovery.json');
 }
 
 /** @throws RecoverError `recover.journal-failed` */
 export async function readJournal(files: HostFiles): Promise<Journal | undefined> {
-  const file = journalFile(files);
+  const file = getJournalFile(files);
   let text: string;
   try {
     text = await readFile(file, 'utf8');
@@ -135,14 +135,14 @@ export async function readJournal(files: HostFiles): Promise<Journal | undefined
 export async function writeJournal(files: HostFiles, journal: Journal): Promise<Journal> {
   await writeStateFile(
     files,
-    path.basename(journalFile(files)),
+    path.basename(getJournalFile(files)),
     `${JSON.stringify(journal, undefined, 2)}\n`,
   );
   return journal;
 }
 
 export function removeJournal(files: HostFiles): Promise<void> {
-  return rm(journalFile(files), { force: true });
+  return rm(getJournalFile(files), { force: true });
 }
 
 /** Atomically writes a file in the state folder. @returns its path */

@@ -8,16 +8,16 @@ import { withOpenFolder, OWN_PREFIX, syncFolder } from '@etcd-kloset/restore';
 export type RecoverableMember = HostMember & { readonly name: string; readonly dataDir: string };
 
 /** Returns the names of the subfolders of etcd's directories in which a recovery keeps data. */
-export function recoveryFolderNames(
+export function getRecoveryFolderNames(
   id: string,
 ): Record<'ready' | 'before' | 'undone' | 'saved' | 'bumped', string> {
-  const folderName = (purpose: string): string => `${OWN_PREFIX}${purpose}-${id}`;
+  const buildFolderName = (purpose: string): string => `${OWN_PREFIX}${purpose}-${id}`;
   return {
-    ready: folderName('ready'),
-    before: folderName('before'),
-    undone: folderName('undone'),
-    saved: folderName('saved'),
-    bumped: folderName('bumped'),
+    ready: buildFolderName('ready'),
+    before: buildFolderName('before'),
+    undone: buildFolderName('undone'),
+    saved: buildFolderName('saved'),
+    bumped: buildFolderName('bumped'),
   };
 }
 
@@ -70,7 +70,7 @@ export async function moveIntoSubfolder(folder: string, name: string): Promise<b
     await withOpenFolder(path.join(place, name), async (inner) => {
       for (const entry of await listEtcdEntries(place)) {
         // If the entry was moved before, this one comes from an etcd that was started in the meantime.
-        if (await exists(path.join(inner, entry))) await moveStrayEntryAside(place, entry);
+        if (await pathExists(path.join(inner, entry))) await moveStrayEntryAside(place, entry);
         else await rename(path.join(place, entry), path.join(inner, entry));
       }
       // The journal may be on another disk. After a power cut it must not record a move that this disk has
@@ -88,11 +88,11 @@ export async function moveIntoSubfolder(folder: string, name: string): Promise<b
  * Files that an etcd created there in the meantime are moved to a stray folder first.
  */
 export async function moveOutOfSubfolder(folder: string, name: string): Promise<void> {
-  if (!(await exists(path.join(folder, name)))) return;
+  if (!(await pathExists(path.join(folder, name)))) return;
   await withOpenFolder(folder, async (place) => {
     await withOpenFolder(path.join(place, name), async (inner) => {
       for (const entry of await listEtcdEntries(inner)) {
-        if (await exists(path.join(place, entry))) await moveStrayEntryAside(place, entry);
+        if (await pathExists(path.join(place, entry))) await moveStrayEntryAside(place, entry);
         await rename(path.join(inner, entry), path.join(place, entry));
       }
     });
@@ -110,7 +110,7 @@ async function moveStrayEntryAside(folder: string, entry: string): Promise<void>
   await withOpenFolder(strayFolder, (place) => rename(path.join(folder, entry), path.join(place, entry)));
 }
 
-async function exists(file: string): Promise<boolean> {
+async function pathExists(file: string): Promise<boolean> {
   return (await lstat(file).catch(() => undefined)) !== undefined;
 }
 

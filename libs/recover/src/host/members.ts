@@ -29,6 +29,6 @@ export function isSameMember(
   return (a.name !== '' && a.name === b.name) || a.peerUrls.some((url) => b.peerUrls.includes(url));
 }
 
-export function quorumSize(members: number): number {
+export function computeQuorumSize(members: number): number {
   return Math.floor(members / 2) + 1;
 }

@@ -7,7 +7,7 @@ import {
   isFolder,
   listMemberFolders,
   readHostMemberData,
-  recoveryFolderNames,
+  getRecoveryFolderNames,
   withDataInSubfolder,
 } from './member-folders.ts';
 
@@ -17,7 +17,7 @@ export type OldData = Pick<MemberData, 'revision' | 'members'>;
 export async function readPreRecoveryData(files: HostFiles, journal: Journal): Promise<OldData | undefined> {
   await requirePreRecoveryData(files, journal);
   const { host, id } = journal;
-  const data = await readHostMemberData(files, withDataInSubfolder(host, recoveryFolderNames(id).before));
+  const data = await readHostMemberData(files, withDataInSubfolder(host, getRecoveryFolderNames(id).before));
   return typeof data === 'string' ? undefined : { revision: data.revision, members: data.members };
 }
 
@@ -29,11 +29,11 @@ export async function readPreRecoveryData(files: HostFiles, journal: Journal): P
 async function requirePreRecoveryData(files: HostFiles, journal: Journal): Promise<void> {
   if (journal.state !== 'done' || journal.hadData === false) return;
   for (const folder of listMemberFolders(files, journal.host)) {
-    const before = path.join(folder, recoveryFolderNames(journal.id).before);
-    if (await isFolder(before)) continue;
+    const preRecoveryFolder = path.join(folder, getRecoveryFolderNames(journal.id).before);
+    if (await isFolder(preRecoveryFolder)) continue;
     throw new RecoverError(
       'recover.nothing-there',
-      `the data from before the recovery no longer exists: ${before} is missing`,
+      `the data from before the recovery no longer exists: ${preRecoveryFolder} is missing`,
       { advice: 'Nothing was changed. To return to an earlier state, recover from a snapshot of that time.' },
     );
   }

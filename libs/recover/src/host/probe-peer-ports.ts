@@ -77,11 +77,14 @@ export async function isListening(peerUrls: readonly string[]): Promise<boolean>
   const { host, port } = parseEndpoint(peerUrls[0]!);
   return new Promise((resolve) => {
     const socket = connect({ host, port, timeout: ANSWER_MS });
-    const end = (answer: boolean) => (): void => {
+    const createFinishHandler = (answer: boolean) => (): void => {
       socket.destroy();
       resolve(answer);
     };
-    socket.on('connect', end(true)).on('timeout', end(false)).on('error', end(false));
+    socket
+      .on('connect', createFinishHandler(true))
+      .on('timeout', createFinishHandler(false))
+      .on('error', createFinishHandler(false));
   });
 }
 

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
 import { removeTree, syncFolder } from '@etcd-kloset/restore';
 import { STATE_FOLDER } from '../host-folders.ts';
-import { heldManifestPath } from './host-control.ts';
+import { getHeldManifestPath } from './host-control.ts';
 import { type Journal } from './journal.ts';
 import { isFolder } from './member-folders.ts';
 
@@ -24,9 +24,12 @@ export async function stageReplacements(
   journal: Journal,
   contents: Contents,
 ): Promise<void> {
-  const at = journal.replacedFiles!.indexOf(`/${KUBELET_CONFIG}`);
-  const adapted = at === -1 ? contents : contents.with(at, await keepRuntimeEndpoint(files, contents[at]!));
-  await saveVersion(files, journal, 'backup', adapted);
+  const configIndex = journal.replacedFiles!.indexOf(`/${KUBELET_CONFIG}`);
+  const adaptedContents =
+    configIndex === -1
+      ? contents
+      : contents.with(configIndex, await keepRuntimeEndpoint(files, contents[configIndex]!));
+  await saveVersion(files, journal, 'backup', adaptedContents);
 }
 
 /**
@@ -34,8 +37,8 @@ export async function stageReplacements(
  * restored, so the older configuration must get that setting.
  */
 async function keepRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
-  const current = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);
-  const [setting] = RUNTIME_ENDPOINT.exec(current?.toString() ?? '') ?? [];
+  const currentConfig = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);
+  const [setting] = RUNTIME_ENDPOINT.exec(currentConfig?.toString() ?? '') ?? [];
   if (setting === undefined) return config;
   const text = Buffer.from(config).toString();
   return Buffer.from(
@@ -48,7 +51,7 @@ async function keepRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promis
 /** Saves the host's files and installs the backup's. The manifests must be held. It is idempotent. */
 export async function replaceFiles(files: HostFiles, journal: Journal): Promise<void> {
   if (journal.replacedFiles === undefined) return;
-  if (!(await isFolder(versionFolder(files, journal, 'original')))) {
+  if (!(await isFolder(getVersionFolder(files, journal, 'original')))) {
     const contents = await Promise.all(listTargets(files, journal).map(readIfExists));
     await saveVersion(files, journal, 'original', contents);
   }
@@ -57,17 +60,19 @@ export async function replaceFiles(files: HostFiles, journal: Journal): Promise<
 
 /** Undoes {@link replaceFiles}, even if that was interrupted. The manifests must be held. */
 export async function restoreReplacedFiles(files: HostFiles, journal: Journal): Promise<void> {
-  if (await isFolder(versionFolder(files, journal, 'original')))
+  if (await isFolder(getVersionFolder(files, journal, 'original')))
     await installVersion(files, journal, 'original');
 }
 
-function versionFolder({ root }: HostFiles, { id }: Journal, version: Version): string {
+function getVersionFolder({ root }: HostFiles, { id }: Journal, version: Version): string {
   return path.join(root, STATE_FOLDER, `manifests-${id}`, version);
 }
 
 function listTargets(files: HostFiles, { host, replacedFiles = [] }: Journal): string[] {
   return replacedFiles.map((file) =>
-    host.manifests.includes(file) ? heldManifestPath(files, host, file) : resolveHostPath(files, file).here,
+    host.manifests.includes(file)
+      ? getHeldManifestPath(files, host, file)
+      : resolveHostPath(files, file).here,
   );
 }
 
@@ -78,18 +83,18 @@ async function saveVersion(
   version: Version,
   contents: Contents,
 ): Promise<void> {
-  const folder = versionFolder(files, journal, version);
+  const folder = getVersionFolder(files, journal, version);
   const draft = `${folder}.new`;
   for (const staleFolder of [draft, folder]) await removeTree(staleFolder);
   await mkdir(draft, { recursive: true, mode: 0o700 });
-  for (const [at, file] of journal.replacedFiles!.entries())
-    await writeOrRemove(path.join(draft, path.basename(file)), contents[at]);
+  for (const [index, file] of journal.replacedFiles!.entries())
+    await writeOrRemove(path.join(draft, path.basename(file)), contents[index]);
   await rename(draft, folder);
   await syncFolder(path.dirname(folder));
 }
 
 async function installVersion(files: HostFiles, journal: Journal, version: Version): Promise<void> {
-  const folder = versionFolder(files, journal, version);
+  const folder = getVersionFolder(files, journal, version);
   for (const target of listTargets(files, journal)) {
     const content = await readIfExists(path.join(folder, path.basename(target)));
     if (content === undefined && version === 'backup')

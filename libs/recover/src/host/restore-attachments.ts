@@ -54,16 +54,16 @@ export async function restoreAttachedFiles(
   recovery: string | undefined,
 ): Promise<void> {
   const { root } = context.files;
-  const before = readRestoredFilesRecord(context.files);
-  const isSame = before !== undefined && [undefined, recovery].includes(before.recovery);
+  const previousRecord = readRestoredFilesRecord(context.files);
+  const isSame = previousRecord !== undefined && [undefined, recovery].includes(previousRecord.recovery);
   if (missing.length === 0 && !isSame) return;
-  const folders = new Set(isSame ? before.folders : []);
+  const folders = new Set(isSame ? previousRecord.folders : []);
   for (const { name } of missing) {
     for (let folder = path.dirname(name); folder !== '.'; folder = path.dirname(folder)) {
       if (!(await isFolder(path.join(root, folder)))) folders.add(folder);
     }
   }
-  const added = missing.map(({ name, bytes, linkTo }) => ({
+  const addedFiles = missing.map(({ name, bytes, linkTo }) => ({
     name,
     linkTo,
     sha256: hash('sha256', bytes, 'hex'),
@@ -71,7 +71,7 @@ export async function restoreAttachedFiles(
   // The list is written first, so that `--undo` finds the files even if this process is killed.
   const record: RestoredFilesRecord = {
     recovery,
-    files: [...(isSame ? before.files : []), ...added],
+    files: [...(isSame ? previousRecord.files : []), ...addedFiles],
     folders: [...folders],
   };
   await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
@@ -116,8 +116,8 @@ export async function removeRestoredFiles(
 ): Promise<void> {
   if (listRestoredFiles(files, recovery).length === 0) return;
   const record = readRestoredFilesRecord(files)!;
-  const changed = await removeRestoredHostFiles(record.files, record.folders, files.root);
-  if (changed.length > 0) report.note(`kept because they have changed: ${changed.join(', ')}`);
+  const changedFiles = await removeRestoredHostFiles(record.files, record.folders, files.root);
+  if (changedFiles.length > 0) report.note(`kept because they have changed: ${changedFiles.join(', ')}`);
   await rm(path.join(files.root, STATE_FOLDER, RESTORED_FILES_RECORD), { force: true });
 }
 

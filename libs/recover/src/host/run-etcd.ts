@@ -41,8 +41,8 @@ export async function runEtcdUntilReady(
     timeout: TIMEOUT_MS,
     ...surviveHangup(),
   });
-  const stop = (): void => void child.kill('SIGTERM');
-  signal.addEventListener('abort', stop, { once: true });
+  const terminateChild = (): void => void child.kill('SIGTERM');
+  signal.addEventListener('abort', terminateChild, { once: true });
   let log = '';
   try {
     const isReady = await new Promise<boolean>((resolve, reject) => {
@@ -50,7 +50,7 @@ export async function runEtcdUntilReady(
       child.stderr.setEncoding('utf8').on('data', (text: string) => {
         if (!wasReady && READY_MESSAGE.test(log + text)) {
           wasReady = true;
-          stop();
+          terminateChild();
         }
         log = (log + text).slice(-10_000);
       });
@@ -60,7 +60,7 @@ export async function runEtcdUntilReady(
     signal.throwIfAborted();
     return isReady ? undefined : (log.trim().split('\n').at(-1) ?? '');
   } finally {
-    signal.removeEventListener('abort', stop);
+    signal.removeEventListener('abort', terminateChild);
     await removeTree(cwd);
   }
 }

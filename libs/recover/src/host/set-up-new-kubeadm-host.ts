@@ -49,8 +49,8 @@ export async function findMemberInFiles(
         /manifests\/|^var\/lib\/kubelet\/[^/]+$/.test(name) ? bytes : '',
       );
     }
-    const { member, missing } = await detectEtcdMember({ root });
-    return member === undefined || missing.length > 0 ? undefined : (member as RecoverableMember);
+    const { member, missing: missingFiles } = await detectEtcdMember({ root });
+    return member === undefined || missingFiles.length > 0 ? undefined : (member as RecoverableMember);
   } finally {
     await removeTree(root);
   }

@@ -15,7 +15,7 @@ import {
   listMemberFolders,
   moveIntoSubfolder,
   moveOutOfSubfolder,
-  recoveryFolderNames,
+  getRecoveryFolderNames,
 } from './member-folders.ts';
 import { replaceFiles, restoreReplacedFiles } from './replace-files.ts';
 import { removeRestoredFiles } from './restore-attachments.ts';
@@ -47,17 +47,17 @@ const RECOVERY_STEPS = {
   stop,
   aside: async (context, request) => {
     await stop(context, request);
-    const { before } = recoveryFolderNames(request.journal.id);
+    const { before: preRecoveryFolder } = getRecoveryFolderNames(request.journal.id);
     let hadData = false;
     for (const folder of listMemberFolders(context.files, request.journal.host)) {
-      await moveIntoSubfolder(folder, before);
-      hadData ||= await isFolder(path.join(folder, before));
+      await moveIntoSubfolder(folder, preRecoveryFolder);
+      hadData ||= await isFolder(path.join(folder, preRecoveryFolder));
     }
     return { hadData };
   },
   place: async (context, request): Promise<undefined> => {
     await stop(context, request);
-    await moveIntoPlace(context, request.journal, recoveryFolderNames(request.journal.id).ready);
+    await moveIntoPlace(context, request.journal, getRecoveryFolderNames(request.journal.id).ready);
     await replaceFiles(context.files, request.journal);
   },
   start: async (context, { journal }): Promise<undefined> => {
@@ -82,19 +82,19 @@ const UNDO_STEPS = {
     if (request.journal.done.includes('stop')) await stop(context, request);
   },
   aside: async (context, request): Promise<undefined> => {
-    const { done, host, id } = request.journal;
+    const { done: completedSteps, host, id } = request.journal;
     // An interrupted recovery may not have moved the old data yet.
-    if (!done.includes('aside')) return;
+    if (!completedSteps.includes('aside')) return;
     await stop(context, request);
     for (const folder of listMemberFolders(context.files, host))
-      await moveIntoSubfolder(folder, recoveryFolderNames(id).undone);
+      await moveIntoSubfolder(folder, getRecoveryFolderNames(id).undone);
   },
   place: async (context, request): Promise<undefined> => {
     const { journal } = request;
     if (!journal.done.includes('stop')) return;
     await stop(context, request);
-    const { before, bumped } = recoveryFolderNames(journal.id);
-    await moveIntoPlace(context, journal, journal.undoPlan === undefined ? before : bumped);
+    const { before: preRecoveryFolder, bumped } = getRecoveryFolderNames(journal.id);
+    await moveIntoPlace(context, journal, journal.undoPlan === undefined ? preRecoveryFolder : bumped);
     await restoreReplacedFiles(context.files, journal);
   },
   files: async (context, { journal }): Promise<undefined> => {

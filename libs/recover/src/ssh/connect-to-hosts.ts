@@ -37,7 +37,7 @@ export async function withSshHosts<Operations extends object, Result>(
   const connections = new Map<string, SshConnection<Operations>>();
   const failures = new Map<string, string>();
   const findProgram = createProgramFinder(programArchive);
-  const connect = async (name: string, mayPrompt: boolean): Promise<void> => {
+  const connectToHost = async (name: string, mayPrompt: boolean): Promise<void> => {
     try {
       connections.set(name, await SshConnection.open(name, { ...options, findProgram, mayPrompt }));
     } catch (error) {
@@ -47,15 +47,18 @@ export async function withSshHosts<Operations extends object, Result>(
   };
   try {
     // Prompts of several ssh processes would mix on the terminal, so logins that need one follow one by one.
-    await runOnAll(options, names, (name) => connect(name, false));
+    await runOnAll(options, names, (name) => connectToHost(name, false));
     for (const name of options.mayPrompt ? names : []) {
-      if (NEEDS_PROMPT.test(failures.get(name) ?? '')) await connect(name, true);
+      if (NEEDS_PROMPT.test(failures.get(name) ?? '')) await connectToHost(name, true);
     }
-    const unreachable = names
+    const unreachableHosts = names
       .filter((name) => !connections.has(name))
       .map((name) => ({ name, reason: failures.get(name)! }));
-    if (connections.size === 0) throw unreachableError(unreachable);
-    return await work({ hosts: names.flatMap((name) => connections.get(name) ?? []), unreachable });
+    if (connections.size === 0) throw unreachableError(unreachableHosts);
+    return await work({
+      hosts: names.flatMap((name) => connections.get(name) ?? []),
+      unreachable: unreachableHosts,
+    });
   } finally {
     await Promise.all([...connections.values()].map((connection) => connection.close()));
   }

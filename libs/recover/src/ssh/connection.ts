@@ -111,23 +111,23 @@ export class SshConnection<Operations extends object> {
   async #startAgent(): Promise<void> {
     const { name } = this;
     const { agentCommand, findProgram, hostRoot, mayPrompt, report, waits } = this.#options;
-    const send = (input: string | Uint8Array, advice: string): Promise<string> => {
+    const sendInput = (input: string | Uint8Array, advice: string): Promise<string> => {
       this.#ssh.stdin.write(typeof input === 'string' ? `${input}\n` : input);
       return this.#readAnswer(advice);
     };
-    const login = send(
+    const login = sendInput(
       `echo "${MARKER}$(uname -sm)"`,
       'Log in as root, or as a user who may use sudo without a password.',
     );
     const platform = await (mayPrompt
       ? waits.pauseFor(login)
       : waits.waitFor(name, login, 'no answer to ssh yet'));
-    const installing = installProgram(
-      { name, send, note: report.note },
+    const installation = installProgram(
+      { name, send: sendInput, note: report.note },
       await findProgram(platform),
       hostRoot,
     );
-    const folder = await waits.waitFor(name, installing, 'copying the program');
+    const folder = await waits.waitFor(name, installation, 'copying the program');
     const agent = shellCommand([
       `${folder}/lib/node`,
       `${folder}/lib/etcd-kloset.js`,
@@ -137,7 +137,9 @@ export class SshConnection<Operations extends object> {
     ]);
     // The PATH of sudo or of a shell without a login can lack kubeadm and ctr.
     const start = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agent}`;
-    if ((await waits.waitFor(name, send(start, USE_RELEASE_ARCHIVE))) !== `${AGENT_GREETING} ${PROTOCOL}`) {
+    if (
+      (await waits.waitFor(name, sendInput(start, USE_RELEASE_ARCHIVE))) !== `${AGENT_GREETING} ${PROTOCOL}`
+    ) {
       throw new RecoverError(
         'recover.no-tool',
         `${name}: the archive of --ssh-program is from a different release`,
@@ -154,11 +156,11 @@ export class SshConnection<Operations extends object> {
     }
     const code = await this.#exitCode;
     this.#options.signal.throwIfAborted();
-    if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#lastError());
-    throw new RecoverError('recover.host-failed', `${this.name}: ${this.#lastError()}`, { advice });
+    if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#getLastError());
+    throw new RecoverError('recover.host-failed', `${this.name}: ${this.#getLastError()}`, { advice });
   }
 
-  #lastError(): string {
+  #getLastError(): string {
     return this.#stderr.trim().split(/\r?\n/).slice(-2).join(' ') || 'the session ended';
   }
 
@@ -186,7 +188,7 @@ export class SshConnection<Operations extends object> {
     await this.#exitCode;
     this.#connectionError = new RecoverError(
       'recover.connection-lost',
-      `lost the connection to ${this.name}: ${this.#lastError()}`,
+      `lost the connection to ${this.name}: ${this.#getLastError()}`,
     );
     for (const call of this.#calls.values()) call.reject(this.#connectionError);
   }

@@ -35,17 +35,17 @@ export function encodeFrame(message: Request | Reply): Uint8Array[] {
   const binaries: Uint8Array[] = [];
   let binaryBytes = 0;
   // A replacer of JSON.stringify would be too late: a Buffer's toJSON has copied it into an array by then.
-  const replace = (value: unknown): unknown => {
+  const encodeValue = (value: unknown): unknown => {
     if (value instanceof Date) return { $date: value.getTime() };
     if (value instanceof Uint8Array) {
       binaries.push(value);
       return { $bytes: [binaryBytes, (binaryBytes += value.length)] };
     }
-    if (Array.isArray(value)) return value.map(replace);
+    if (Array.isArray(value)) return value.map(encodeValue);
     if (typeof value !== 'object' || value === null) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, replace(field)]));
+    return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, encodeValue(field)]));
   };
-  const json = Buffer.from(JSON.stringify(replace(message)));
+  const json = Buffer.from(JSON.stringify(encodeValue(message)));
   const header = Buffer.alloc(HEADER_BYTES);
   header.writeUInt32BE(json.length, 0);
   header.writeUInt32BE(binaryBytes, 4);
@@ -67,18 +67,18 @@ export class FrameReader {
   async readLine(): Promise<string | undefined> {
     for (;;) {
       const end = Buffer.concat(this.#parts).indexOf('\n');
-      if (end >= 0) return (await this.#take(end + 1))!.toString().trimEnd();
+      if (end >= 0) return (await this.#readBytes(end + 1))!.toString().trimEnd();
       if (!(await this.#fill())) return undefined;
     }
   }
 
   async readFrame(): Promise<unknown> {
-    const header = await this.#take(HEADER_BYTES);
+    const header = await this.#readBytes(HEADER_BYTES);
     if (header === undefined) return undefined;
     const [jsonBytes, binaryBytes] = [header.readUInt32BE(0), header.readUInt32BE(4)];
     if (jsonBytes + binaryBytes > MAX_FRAME_BYTES)
       throw new Error('received invalid data: another program may be writing to the ssh session');
-    const body = await this.#take(jsonBytes + binaryBytes);
+    const body = await this.#readBytes(jsonBytes + binaryBytes);
     if (body === undefined) return undefined;
     const binary = body.subarray(jsonBytes);
     return JSON.parse(
@@ -90,20 +90,20 @@ export class FrameReader {
     );
   }
 
-  async #take(length: number): Promise<Buffer | undefined> {
+  async #readBytes(length: number): Promise<Buffer | undefined> {
     while (this.#buffered < length) if (!(await this.#fill())) return undefined;
-    const buffered = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
-    this.#parts = [buffered.subarray(length)];
+    const bufferedBytes = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
+    this.#parts = [bufferedBytes.subarray(length)];
     this.#buffered -= length;
-    return buffered.subarray(0, length);
+    return bufferedBytes.subarray(0, length);
   }
 
   async #fill(): Promise<boolean> {
-    const next = await this.#source.next();
-    if (next.done === true) return false;
-    this.#parts.push(next.value);
-    this.#buffered += next.value.length;
-    this.received += next.value.length;
+    const nextPart = await this.#source.next();
+    if (nextPart.done === true) return false;
+    this.#parts.push(nextPart.value);
+    this.#buffered += nextPart.value.length;
+    this.received += nextPart.value.length;
     return true;
   }
 }

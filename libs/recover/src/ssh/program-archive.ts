@@ -72,10 +72,10 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
   }
   const scripts = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
   const files = new Map(scripts.map((name) => [name, path.join(folder, name)])).set('node', process.execPath);
-  let from = import.meta.filename;
+  let modulePath = import.meta.filename;
   for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
-    from = createRequire(from).resolve(`${name}/package.json`);
-    files.set(`node_modules/${name}`, path.dirname(from));
+    modulePath = createRequire(modulePath).resolve(`${name}/package.json`);
+    files.set(`node_modules/${name}`, path.dirname(modulePath));
   }
   return files;
 }
@@ -83,25 +83,29 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
 async function describeOwnProgram(): Promise<ProgramArchive> {
   const files = await listOwnProgramFiles();
   const scripts = [...files].filter(([name]) => name.endsWith('.js')).map(([, file]) => readFile(file));
-  let packed: Promise<Buffer> | undefined;
+  let archivePromise: Promise<Buffer> | undefined;
   return {
     digest: computeDigest([process.version, ...(await Promise.all(scripts))]),
-    read: () => (packed ??= packProgramArchive(files)),
+    read: () => (archivePromise ??= packProgramArchive(files)),
   };
 }
 
 async function packProgramArchive(files: ReadonlyMap<string, string>): Promise<Buffer> {
-  const staging = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-program-'));
+  const stagingFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-program-'));
   try {
-    const lib = path.join(staging, 'program', 'lib');
+    const lib = path.join(stagingFolder, 'program', 'lib');
     await mkdir(path.join(lib, 'node_modules', '@node-rs'), { recursive: true });
     await writeFile(path.join(lib, 'package.json'), '{ "type": "module" }\n');
     for (const [name, file] of files) await symlink(file, path.join(lib, name));
     const options = { encoding: 'buffer', maxBuffer: MAX_ARCHIVE_BYTES } as const;
-    const { stdout } = await promisify(execFile)('tar', ['-C', staging, '-chf', '-', 'program'], options);
+    const { stdout } = await promisify(execFile)(
+      'tar',
+      ['-C', stagingFolder, '-chf', '-', 'program'],
+      options,
+    );
     return await promisify(gzip)(stdout, { level: 1 });
   } finally {
-    await removeTree(staging);
+    await removeTree(stagingFolder);
   }
 }
 

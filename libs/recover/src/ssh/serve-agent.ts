@@ -30,7 +30,7 @@ export async function serveAgent(
   createOperations: (context: HostContext) => AgentOperations,
   { files, input, output, describeFailure, signal: interrupt }: AgentOptions,
 ): Promise<void> {
-  const send = (reply: Reply): void => {
+  const sendReply = (reply: Reply): void => {
     for (const part of encodeFrame(reply)) output.write(part);
   };
   const shutdown = new AbortController();
@@ -40,29 +40,29 @@ export async function serveAgent(
     files,
     signal,
     report: {
-      note: (text) => send({ report: 'note', text }),
-      warn: (text) => send({ report: 'warn', text }),
-      waitingFor: (text) => send({ report: 'waitingFor', text }),
+      note: (text) => sendReply({ report: 'note', text }),
+      warn: (text) => sendReply({ report: 'warn', text }),
+      waitingFor: (text) => sendReply({ report: 'waitingFor', text }),
     },
     readHeartbeat: () => reader.received,
   });
   const runningCalls = new Set<Promise<void>>();
-  const serve = async (): Promise<void> => {
+  const serveRequests = async (): Promise<void> => {
     for (let frame; (frame = await reader.readFrame()) !== undefined && !signal.aborted;) {
       const request = frame as Request;
       if ('ping' in request) continue;
       const { id, operation, argument } = request;
       const call = operations[operation]!(argument as never)
         .then(
-          (result) => send({ id, result }),
-          (error: unknown) => send({ id, error: describeFailure(error) }),
+          (result) => sendReply({ id, result }),
+          (error: unknown) => sendReply({ id, error: describeFailure(error) }),
         )
         .finally(() => runningCalls.delete(call));
       runningCalls.add(call);
     }
   };
   output.write(`${MARKER}${AGENT_GREETING} ${PROTOCOL}\n`);
-  await Promise.race([serve(), waitForHeartbeatTimeout(reader, signal)]);
+  await Promise.race([serveRequests(), waitForHeartbeatTimeout(reader, signal)]);
   shutdown.abort();
   await Promise.race([Promise.all(runningCalls), sleep(GRACE_MS)]);
 }
@@ -73,8 +73,8 @@ export async function serveAgent(
  */
 async function waitForHeartbeatTimeout(reader: FrameReader, signal: AbortSignal): Promise<void> {
   for (let missedPings = 0; missedPings < MISSED_PINGS && !signal.aborted;) {
-    const before = reader.received;
+    const previouslyReceived = reader.received;
     await sleep(PING_MS, undefined, { signal }).catch(() => undefined);
-    missedPings = reader.received === before ? missedPings + 1 : 0;
+    missedPings = reader.received === previouslyReceived ? missedPings + 1 : 0;
   }
 }

@@ -29,23 +29,28 @@ export interface FileOperations {
 }
 
 export function createFileOperations(): FileOperations {
-  let incoming: { readonly file: string; readonly handle: FileHandle } | undefined;
+  let incomingFile: { readonly file: string; readonly handle: FileHandle } | undefined;
   return {
     async beginFile({ file, mode }) {
       tuneGcForStreaming();
       await removeTree(`${file}.new`);
-      incoming = { file, handle: await open(`${file}.new`, 'wx', mode) };
+      incomingFile = { file, handle: await open(`${file}.new`, 'wx', mode) };
     },
     async writeBlock({ offset, block }) {
       const bytes = await decompress(block);
       for (let copiedBytes = 0; copiedBytes < bytes.length;) {
         copiedBytes += (
-          await incoming!.handle.write(bytes, copiedBytes, bytes.length - copiedBytes, offset + copiedBytes)
+          await incomingFile!.handle.write(
+            bytes,
+            copiedBytes,
+            bytes.length - copiedBytes,
+            offset + copiedBytes,
+          )
         ).bytesWritten;
       }
     },
     async endFile() {
-      const { file, handle } = incoming!;
+      const { file, handle } = incomingFile!;
       await handle.close();
       await rename(`${file}.new`, file);
     },
@@ -75,18 +80,18 @@ export async function sendFile(
 ): Promise<void> {
   tuneGcForStreaming();
   await Promise.all(destinations.map(({ host, file }) => host.beginFile({ file, mode })));
-  const send = async ({ offset, bytes }: Block): Promise<void> => {
+  const sendBlock = async ({ offset, bytes }: Block): Promise<void> => {
     const block = await compress(bytes);
     await Promise.all(destinations.map(({ host }) => host.writeBlock({ offset, block })));
   };
-  const inFlight: Promise<void>[] = [];
+  const pendingSends: Promise<void>[] = [];
   for await (const block of cutIntoBlocks(parts)) {
-    const pendingSend = send(block).then(() => onProgress?.(block.offset + block.bytes.length));
+    const pendingSend = sendBlock(block).then(() => onProgress?.(block.offset + block.bytes.length));
     // Its failure is thrown when its turn comes.
     pendingSend.catch(() => undefined);
-    if (inFlight.push(pendingSend) >= BLOCKS_IN_FLIGHT) await inFlight.shift();
+    if (pendingSends.push(pendingSend) >= BLOCKS_IN_FLIGHT) await pendingSends.shift();
   }
-  await Promise.all(inFlight);
+  await Promise.all(pendingSends);
   await Promise.all(destinations.map(({ host }) => host.endFile()));
 }
 
@@ -107,10 +112,10 @@ async function* cutIntoBlocks(parts: AsyncIterable<Uint8Array>): AsyncGenerator<
   let [offset, filledBytes] = [0, 0];
   let bytes = Buffer.allocUnsafe(BLOCK_BYTES);
   for await (const part of parts) {
-    for (let at = 0; at < part.length;) {
-      const piece = part.subarray(at, at + BLOCK_BYTES - filledBytes);
+    for (let byteOffset = 0; byteOffset < part.length;) {
+      const piece = part.subarray(byteOffset, byteOffset + BLOCK_BYTES - filledBytes);
       bytes.set(piece, filledBytes);
-      at += piece.length;
+      byteOffset += piece.length;
       filledBytes += piece.length;
       if (filledBytes < BLOCK_BYTES) continue;
       yield { offset, bytes };

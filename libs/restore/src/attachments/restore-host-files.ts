@@ -84,9 +84,12 @@ export async function restoreHostFiles(files: readonly AttachedFile[], root: str
     requireSafeName(name);
     if (linkTo !== undefined) requireSafeName(linkTo, 'beside');
   }
-  const { missing } = await compareAttachmentsWithHost(files, root);
+  const { missing: missingFiles } = await compareAttachmentsWithHost(files, root);
   const writtenPaths: string[] = [];
-  for (const file of [...missing.filter(isNotManifest), ...missing.filter((each) => !isNotManifest(each))]) {
+  for (const file of [
+    ...missingFiles.filter(isNotManifest),
+    ...missingFiles.filter((each) => !isNotManifest(each)),
+  ]) {
     const folder = path.posix.dirname(file.name);
     try {
       await makeFolders(root, folder, files);
@@ -103,10 +106,10 @@ export async function restoreHostFiles(files: readonly AttachedFile[], root: str
 const isNotManifest = ({ name }: AttachedFile): boolean => !name.includes('/manifests/');
 
 async function putFile(file: AttachedFile, root: string, folder: string): Promise<boolean> {
-  const place = resolveHostPath({ root }, file.name).here;
+  const hostPath = resolveHostPath({ root }, file.name).here;
   const name = path.join(folder, path.posix.basename(file.name));
   // If a dangling symbolic link already has this name, write the file to its target.
-  if (file.linkTo === undefined || place !== name) return writeNewFileAtomically(place, file);
+  if (file.linkTo === undefined || hostPath !== name) return writeNewFileAtomically(hostPath, file);
   const target = path.join(folder, file.linkTo);
   await writeNewFileAtomically(target, file);
   await symlink(file.linkTo, name);
@@ -144,12 +147,12 @@ async function makeFolders(root: string, folder: string, files: readonly Attache
   const parts = folder.split('/');
   for (let depth = 1; depth <= parts.length; depth++) {
     const name = parts.slice(0, depth).join('/');
-    const place = resolveHostPath({ root }, name).here;
-    const isThere = await lstat(place).then(
+    const hostPath = resolveHostPath({ root }, name).here;
+    const pathExists = await lstat(hostPath).then(
       () => true,
       () => false,
     );
-    if (!isThere) await mkdir(place, { mode: folderMode(name, files), recursive: true });
+    if (!pathExists) await mkdir(hostPath, { mode: chooseFolderMode(name, files), recursive: true });
   }
 }
 
@@ -157,7 +160,7 @@ async function makeFolders(root: string, folder: string, files: readonly Attache
  * A folder that contains only secrets is private to its owner. Any other folder must be traversable, so that
  * other users can reach certificates or files that are added later.
  */
-function folderMode(folder: string, files: readonly AttachedFile[]): number {
+function chooseFolderMode(folder: string, files: readonly AttachedFile[]): number {
   const filesInFolder = files.filter(({ name }) => name.startsWith(`${folder}/`));
   const hasFiles = filesInFolder.some(({ name }) => !name.slice(folder.length + 1).includes('/'));
   return hasFiles && filesInFolder.every(({ mode }) => (mode & 0o004) === 0) ? 0o700 : 0o755;
@@ -191,27 +194,27 @@ export async function removeRestoredHostFiles(
   folders: readonly string[],
   root: string,
 ): Promise<string[]> {
-  const changed: string[] = [];
+  const changedFiles: string[] = [];
   for (const { name, sha256, linkTo } of files) {
-    const place = resolveHostPath({ root }, name).here;
-    const bytes = await readFile(place).catch(() => undefined);
+    const hostPath = resolveHostPath({ root }, name).here;
+    const bytes = await readFile(hostPath).catch(() => undefined);
     if (bytes === undefined) continue;
     if (hash('sha256', bytes, 'hex') !== sha256) {
-      changed.push(name);
+      changedFiles.push(name);
       continue;
     }
     const link = path.join(
       resolveHostPath({ root }, path.posix.dirname(name)).here,
       path.posix.basename(name),
     );
-    if (linkTo !== undefined && link !== place) await unlink(link);
-    await unlink(place);
+    if (linkTo !== undefined && link !== hostPath) await unlink(link);
+    await unlink(hostPath);
   }
   // Remove the deepest folders first.
   for (const folder of [...folders].sort((a, b) => b.length - a.length)) {
     await rmdir(resolveHostPath({ root }, folder).here).catch(() => undefined);
   }
-  return changed;
+  return changedFiles;
 }
 
 /**

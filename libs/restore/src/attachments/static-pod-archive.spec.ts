@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type AttachedFile } from './read-attachments.ts';
-import { staticPodArchive } from './static-pod-archive.ts';
+import { buildStaticPodArchive } from './static-pod-archive.ts';
 
 const file = (name: string, content: string, mode = 0o600): AttachedFile => ({
   name: `etc/kubernetes/${name}`,
@@ -24,7 +24,7 @@ describe('the archive of static pods', () => {
     ];
     const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-archive-'));
     try {
-      const input = (await staticPodArchive(files))!;
+      const input = (await buildStaticPodArchive(files))!;
       execFileSync('tar', ['-C', folder, '-xzf', '-', 'static-pod-resources'], { input });
       for (const { name, bytes, mode } of files.slice(0, -1)) {
         const written = path.join(folder, name.replace('etc/kubernetes/', ''));
@@ -37,6 +37,6 @@ describe('the archive of static pods', () => {
   });
 
   it('is undefined when no OpenShift files were attached', async () => {
-    expect(await staticPodArchive([file('pki/ca.key', 'x')])).toBeUndefined();
+    expect(await buildStaticPodArchive([file('pki/ca.key', 'x')])).toBeUndefined();
   });
 });

@@ -9,7 +9,7 @@ const FOLDER = 'etc/kubernetes/';
  * It contains the files of the OpenShift preset, with paths relative to /etc/kubernetes. Returns undefined if
  * there are none.
  */
-export async function staticPodArchive(files: readonly AttachedFile[]): Promise<Buffer | undefined> {
+export async function buildStaticPodArchive(files: readonly AttachedFile[]): Promise<Buffer | undefined> {
   const pods = files.filter(
     ({ name, wholePath }) => wholePath === true && name.startsWith(`${FOLDER}static-pod-resources/`),
   );

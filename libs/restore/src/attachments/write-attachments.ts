@@ -15,13 +15,13 @@ export async function requireNoConflicts(files: readonly AttachedFile[], folder:
   for (const { name } of files) {
     const parts = name.split('/');
     for (let depth = 0; depth <= parts.length; depth++) {
-      const at = path.join(root, ...parts.slice(0, depth));
-      const pathKind = await classifyPath(at, depth === 0);
+      const partialPath = path.join(root, ...parts.slice(0, depth));
+      const pathKind = await classifyPath(partialPath, depth === 0);
       if (pathKind === 'nothing') break;
       if (depth === parts.length || pathKind !== 'folder') {
         throw new SnapshotOperationError(
           'restore.attachment-exists',
-          `${at} already exists and was not changed`,
+          `${partialPath} already exists and was not changed`,
           {
             advice: 'Specify an empty folder with --attachments.',
           },
@@ -68,10 +68,10 @@ async function writeNestedFile(
   createdPaths: CreatedPath[],
 ): Promise<void> {
   await withOpenFolder(folder, async (descriptorPath) => {
-    const [place, at] = [path.join(descriptorPath, name!), path.join(displayPath, name!)];
-    if (remainingNames.length === 0) return writeFile(place, at, file, createdPaths);
-    await makeFolder(place, at, createdPaths);
-    return writeNestedFile(place, at, remainingNames, file, createdPaths);
+    const [childPath, childDisplayPath] = [path.join(descriptorPath, name!), path.join(displayPath, name!)];
+    if (remainingNames.length === 0) return writeFile(childPath, childDisplayPath, file, createdPaths);
+    await makeFolder(childPath, childDisplayPath, createdPaths);
+    return writeNestedFile(childPath, childDisplayPath, remainingNames, file, createdPaths);
   });
 }
 
@@ -104,9 +104,9 @@ async function makeFolder(folder: string, displayPath: string, createdPaths: Cre
 }
 
 async function removeCreated(createdPaths: readonly CreatedPath[]): Promise<void> {
-  for (const { path: at, isFolder } of [...createdPaths].reverse()) {
+  for (const { path: createdPath, isFolder } of [...createdPaths].reverse()) {
     // Ignore failures: the original error, which names the folder, is about to be thrown.
-    await (isFolder ? rmdir(at) : unlink(at)).catch(() => undefined);
+    await (isFolder ? rmdir(createdPath) : unlink(createdPath)).catch(() => undefined);
   }
 }
 

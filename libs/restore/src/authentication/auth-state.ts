@@ -52,8 +52,8 @@ export async function readFileAuthState(file: string): Promise<AuthState> {
 export async function readLiveAuthState(connection: EtcdConnection): Promise<LiveAuthState> {
   try {
     const client = await connectEtcd(connection);
-    const { enabled, ...rest } = await client.authStatus().finally(() => client.close());
-    return { ...rest, status: enabled ? 'enabled' : 'disabled' };
+    const { enabled, ...otherFields } = await client.authStatus().finally(() => client.close());
+    return { ...otherFields, status: enabled ? 'enabled' : 'disabled' };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     return isRejectedUser(error) ? { status: 'enabled', error } : { status: 'unknown', error };
@@ -82,11 +82,11 @@ export async function withUsersOf(
   snapshot: OpenedSnapshot,
   source: OpenedSnapshot | undefined,
 ): Promise<OpenedSnapshot> {
-  const opaque = [snapshot, source].find((each) => each?.summary.encoding === 'opaque');
-  if (opaque !== undefined) {
+  const opaqueSnapshot = [snapshot, source].find((each) => each?.summary.encoding === 'opaque');
+  if (opaqueSnapshot !== undefined) {
     throw new SnapshotOperationError(
       'restore.opaque',
-      `the users cannot be replaced, because snapshot ${opaque.summary.id} was stored without decoding`,
+      `the users cannot be replaced, because snapshot ${opaqueSnapshot.summary.id} was stored without decoding`,
       { advice: 'Restore the snapshot with its own users.' },
     );
   }
@@ -102,11 +102,11 @@ async function readAuthRows(snapshot: OpenedSnapshot): Promise<AuthRows> {
 
 /** The keys and encodings are those of etcd's server/storage/schema/auth.go. */
 function parseAuthState(rows: AuthRows): AuthState {
-  const find = (name: string): Uint8Array | undefined =>
+  const findAuthValue = (name: string): Uint8Array | undefined =>
     rows.get('auth')?.find(({ key }) => decodeUtf8(key) === name)?.value;
-  const revision = find('authRevision');
+  const revision = findAuthValue('authRevision');
   return {
-    enabled: find('authEnabled')?.[0] === 1,
+    enabled: findAuthValue('authEnabled')?.[0] === 1,
     revision: revision?.length === 8 ? Number(Buffer.from(revision).readBigUInt64BE()) : 0,
     users: (rows.get('authUsers') ?? []).map(({ value }) => decodeAuthUser(value)),
   };

@@ -67,17 +67,17 @@ export async function planAuthentication(
   const source = users === 'current' && base.state !== undefined ? usersSource : base;
   const needsBackup = users === 'current' && live.status === 'enabled' && !hasLiveUsers(source.state, live);
   const keepsLive = users === 'current' && live.status === 'enabled';
-  const enabled = keepsLive || source.state?.enabled;
+  const isEnabled = keepsLive || source.state?.enabled;
   const liveUsers = 'users' in live && live.status === 'enabled' ? live.users : undefined;
   const warnings = [
     ...(users === 'current'
       ? warnAboutOmittedUsers(listUsers(base), liveUsers ?? listUsers(source))
       : warnAboutRevertedUsers(base, liveUsers ?? listUsers(usersSource))),
-    ...warnAboutSetting(live, enabled, source),
+    ...warnAboutSetting(live, isEnabled, source),
   ];
   return {
     ...sharedFields,
-    enabled,
+    enabled: isEnabled,
     needsBackup,
     usersFrom: source === base ? undefined : source.id,
     summary: keepsLive
@@ -85,7 +85,7 @@ export async function planAuthentication(
       : describeSource(source),
     warnings,
     refusal:
-      enabled === false && (live.status === 'enabled' || usersSource.state?.enabled === true)
+      isEnabled === false && (live.status === 'enabled' || usersSource.state?.enabled === true)
         ? `Authentication is enabled in the cluster, but not in the snapshot ${base.id}, so the restore would turn it off.`
         : undefined,
   };
@@ -122,10 +122,12 @@ function warnAboutSetting(live: LiveAuthState, enabled: boolean | undefined, sou
 }
 
 function warnAboutOmittedUsers(inBase: readonly string[], restored: readonly string[]): string[] {
-  const omitted = inBase.filter((name) => !restored.includes(name));
-  return omitted.length === 0
+  const omittedUsers = inBase.filter((name) => !restored.includes(name));
+  return omittedUsers.length === 0
     ? []
-    : [`these users of the restore point no longer exist, and are not restored: ${formatNames(omitted)}`];
+    : [
+        `these users of the restore point no longer exist, and are not restored: ${formatNames(omittedUsers)}`,
+      ];
 }
 
 function warnAboutRevertedUsers(base: Source, current: readonly string[]): string[] {

@@ -132,13 +132,13 @@ export async function runTool(
   signal?.throwIfAborted();
   const child = spawn(file, args, {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: toolEnvironment(),
+    env: buildToolEnvironment(),
     ...surviveHangup(),
   });
-  const stop = (): void => {
+  const terminateChild = (): void => {
     child.kill('SIGTERM');
   };
-  signal?.addEventListener('abort', stop, { once: true });
+  signal?.addEventListener('abort', terminateChild, { once: true });
   try {
     const output = { stdout: '', stderr: '' };
     for (const name of ['stdout', 'stderr'] as const) {
@@ -158,7 +158,7 @@ export async function runTool(
       throw toolFailedError(`${file} ${args.slice(0, 2).join(' ')}`, failure, extractErrorLine(output));
     return output;
   } finally {
-    signal?.removeEventListener('abort', stop);
+    signal?.removeEventListener('abort', terminateChild);
   }
 }
 
@@ -166,7 +166,7 @@ export async function runTool(
  * Removes the variables of etcd's tools, because etcdctl fails if a setting is given as both a flag and a
  * variable.
  */
-function toolEnvironment(): NodeJS.ProcessEnv {
+function buildToolEnvironment(): NodeJS.ProcessEnv {
   const otherVariables = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
   return { ...Object.fromEntries(otherVariables), ETCDCTL_API: '3' };
 }

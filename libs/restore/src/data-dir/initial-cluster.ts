@@ -13,10 +13,10 @@ export type InitialCluster = ReadonlyMap<string, readonly string[]>;
 export function parseInitialCluster(text: string): InitialCluster {
   const members = new Map<string, string[]>();
   for (const entry of text.split(',')) {
-    const at = entry.indexOf('=');
-    const name = entry.slice(0, at).trim();
-    const url = entry.slice(at + 1).trim();
-    if (at < 1 || name === '' || !isPeerUrl(url)) {
+    const separatorIndex = entry.indexOf('=');
+    const name = entry.slice(0, separatorIndex).trim();
+    const url = entry.slice(separatorIndex + 1).trim();
+    if (separatorIndex < 1 || name === '' || !isPeerUrl(url)) {
       throw badMemberError(`${JSON.stringify(entry)} in --initial-cluster is not NAME=URL`);
     }
     members.set(name, [...(members.get(name) ?? []), url]);
@@ -60,9 +60,9 @@ export function newClusterToken(snapshotId: string): string {
 
 /** Returns the id, in hexadecimal, that etcd gives to a new cluster with these members and this token. */
 export function computeClusterId(members: InitialCluster, token: string): string {
-  const sha1Prefix = (data: string | Buffer): Buffer => hash('sha1', data, 'buffer').subarray(0, 8);
-  const ids = [...members.values()].map((urls) => sha1Prefix(urls.toSorted().join('') + token));
-  return sha1Prefix(Buffer.concat(ids.sort((a, b) => a.compare(b))))
+  const computeSha1Prefix = (data: string | Buffer): Buffer => hash('sha1', data, 'buffer').subarray(0, 8);
+  const ids = [...members.values()].map((urls) => computeSha1Prefix(urls.toSorted().join('') + token));
+  return computeSha1Prefix(Buffer.concat(ids.sort((a, b) => a.compare(b))))
     .readBigUInt64BE()
     .toString(16);
 }

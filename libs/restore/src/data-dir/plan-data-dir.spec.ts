@@ -1,6 +1,6 @@
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
-  singleMemberWarnings,
+  listSingleMemberWarnings,
   checkDataDirOptions,
   type DataDirOptions,
   collectDataDirNotices,
@@ -141,13 +141,13 @@ describe('restoring a single member', () => {
   });
 
   it('warns if the cluster had several voters and --initial-cluster is not given', () => {
-    expect(singleMemberWarnings(summaryWith([false, false, false]), {})).toEqual([
+    expect(listSingleMemberWarnings(summaryWith([false, false, false]), {})).toEqual([
       expect.stringMatching(/had 3 voting members.*--initial-cluster/),
     ]);
-    expect(singleMemberWarnings(summaryWith([false, true]), {})).toEqual([]);
-    expect(singleMemberWarnings(summaryWith([]), {})).toEqual([]);
-    expect(singleMemberWarnings(summaryWith([false, false]), { initialCluster: 'm1=http://a:1' })).toEqual(
-      [],
-    );
+    expect(listSingleMemberWarnings(summaryWith([false, true]), {})).toEqual([]);
+    expect(listSingleMemberWarnings(summaryWith([]), {})).toEqual([]);
+    expect(
+      listSingleMemberWarnings(summaryWith([false, false]), { initialCluster: 'm1=http://a:1' }),
+    ).toEqual([]);
   });
 });

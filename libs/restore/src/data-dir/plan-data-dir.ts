@@ -263,21 +263,21 @@ export function collectDataDirNotices(
 ): Pick<DataDirPlan, 'warnings' | 'notes'> {
   return {
     warnings: [
-      ...singleMemberWarnings(summary, options),
-      ...tokenWarnings(options, choices),
-      ...opaqueBumpWarnings(summary, options),
-      ...newerSnapshotWarnings(summary, tool),
+      ...listSingleMemberWarnings(summary, options),
+      ...listTokenWarnings(options, choices),
+      ...listOpaqueBumpWarnings(summary, options),
+      ...listNewerSnapshotWarnings(summary, tool),
     ],
     notes: [
-      ...bumpNotes(summary, options, choices.bumpRevision),
-      ...olderSnapshotNotes(summary, tool),
-      ...removedMemberNotes(tool),
+      ...listBumpNotes(summary, options, choices.bumpRevision),
+      ...listOlderSnapshotNotes(summary, tool),
+      ...listRemovedMemberNotes(tool),
     ],
   };
 }
 
 /** Members that are restored with different tokens form separate clusters that reject each other. */
-function tokenWarnings(
+function listTokenWarnings(
   { initialClusterToken }: Omit<DataDirOptions, 'dataDir'>,
   choices: RestoreChoices,
 ): string[] {
@@ -290,7 +290,7 @@ function tokenWarnings(
 }
 
 /** An opaque snapshot does not reveal whether it is from Kubernetes, so a missing bump would go unnoticed. */
-function opaqueBumpWarnings(
+function listOpaqueBumpWarnings(
   { encoding, kubernetes }: Summary,
   { bumpRevision, markCompacted }: Omit<DataDirOptions, 'dataDir'>,
 ): string[] {
@@ -302,7 +302,7 @@ function opaqueBumpWarnings(
   ];
 }
 
-function bumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>, bump: number): string[] {
+function listBumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>, bump: number): string[] {
   const isExplicit = options.bumpRevision !== undefined || options.markCompacted !== undefined;
   if (isKubernetesSnapshot(summary) && bump === 0) {
     return [
@@ -319,7 +319,7 @@ function bumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>, b
 }
 
 /** Restoring several members without --initial-cluster would create a separate cluster for each. */
-export function singleMemberWarnings(
+export function listSingleMemberWarnings(
   { etcd }: Pick<Summary, 'etcd'>,
   { initialCluster }: Pick<DataDirOptions, 'initialCluster'>,
 ): string[] {
@@ -332,12 +332,12 @@ export function singleMemberWarnings(
 }
 
 /** The etcd release that wrote the snapshot. It may be unknown for an imported file. */
-function sourceEtcdVersion({ etcd }: Summary) {
+function getSourceEtcdVersion({ etcd }: Summary) {
   return parseMinorVersion(etcd.version) ?? parseMinorVersion(etcd.storageVersion);
 }
 
-function newerSnapshotWarnings(summary: Summary, { program, version }: RestoreTool): string[] {
-  const source = sourceEtcdVersion(summary);
+function listNewerSnapshotWarnings(summary: Summary, { program, version }: RestoreTool): string[] {
+  const source = getSourceEtcdVersion(summary);
   const toolVersion = parseMinorVersion(version)!;
   if (source === undefined || compareMinors(source, toolVersion) <= 0) return [];
   return [
@@ -346,8 +346,8 @@ function newerSnapshotWarnings(summary: Summary, { program, version }: RestoreTo
   ];
 }
 
-function olderSnapshotNotes(summary: Summary, { program, version }: RestoreTool): string[] {
-  const source = sourceEtcdVersion(summary);
+function listOlderSnapshotNotes(summary: Summary, { program, version }: RestoreTool): string[] {
+  const source = getSourceEtcdVersion(summary);
   const toolVersion = parseMinorVersion(version)!;
   if (source === undefined || compareMinors(source, toolVersion) >= 0) return [];
   return [
@@ -360,7 +360,7 @@ function olderSnapshotNotes(summary: Summary, { program, version }: RestoreTool)
  * etcdctl 3.4 leaves old members in the database, from which etcd 3.6 reads its membership. 3.5.26 and later
  * fix this.
  */
-function removedMemberNotes({ program, version }: RestoreTool): string[] {
+function listRemovedMemberNotes({ program, version }: RestoreTool): string[] {
   if (program !== 'etcdctl' || parseMinorVersion(version)?.minor !== 4) return [];
   return [
     `etcdctl ${version} leaves the members of the old cluster in the database. Before you upgrade to etcd 3.6, run 3.5.26 or later of the 3.5 ` +

@@ -22,16 +22,16 @@ export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<
   if (summary.encoding === 'opaque') {
     return { alarms: summary.etcd.alarms, authEnabled: false, clusterVersion: undefined };
   }
-  const isAnyThere = summary.buckets.some(({ name, rows }) => BUCKETS.includes(name) && rows > 0);
-  const buckets = isAnyThere ? await readSmallBuckets(snapshot) : [];
-  const bucketRows = (name: string): PlainBucket['rows'] =>
+  const hasRelevantRows = summary.buckets.some(({ name, rows }) => BUCKETS.includes(name) && rows > 0);
+  const buckets = hasRelevantRows ? await readSmallBuckets(snapshot) : [];
+  const getBucketRows = (name: string): PlainBucket['rows'] =>
     buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? [];
   const findBucketValue = (bucket: string, key: string): Uint8Array | undefined =>
-    bucketRows(bucket).find((row) => decodeUtf8(row.key) === key)?.value;
+    getBucketRows(bucket).find((row) => decodeUtf8(row.key) === key)?.value;
   const clusterVersion = findBucketValue('cluster', 'clusterVersion');
   return {
     // etcd stores each alarm as the key of its row.
-    alarms: bucketRows('alarm').map(({ key }) => parseAlarm(key)),
+    alarms: getBucketRows('alarm').map(({ key }) => parseAlarm(key)),
     authEnabled: snapshot.keySubset === undefined && findBucketValue('auth', 'authEnabled')?.[0] === 1,
     clusterVersion: clusterVersion && decodeUtf8(clusterVersion),
   };
@@ -45,7 +45,7 @@ export async function readStoredMembers(snapshot: OpenedSnapshot): Promise<reado
 }
 
 /** Reads the granted TTL of each lease in seconds, by lease id. */
-export async function storedLeases(snapshot: OpenedSnapshot): Promise<ReadonlyMap<bigint, number>> {
+export async function readStoredLeases(snapshot: OpenedSnapshot): Promise<ReadonlyMap<bigint, number>> {
   const buckets = await readSmallBuckets(snapshot);
   return parseLeaseTtls(buckets.find(({ name }) => decodeUtf8(name) === 'lease')?.rows ?? []);
 }
@@ -94,12 +94,12 @@ interface Row {
 /** Parses the current members from a database. @param rowsOf returns the rows of a bucket by name */
 export function parseMembers(rowsOf: (bucket: string) => Iterable<Row>): readonly KnownMember[] {
   // etcd 3.4 leaves removed members in the bucket `members`.
-  const removed = new Set(Array.from(rowsOf('members_removed'), ({ key }) => decodeUtf8(key)));
+  const removedIds = new Set(Array.from(rowsOf('members_removed'), ({ key }) => decodeUtf8(key)));
   return Array.from(rowsOf('members'), ({ key, value }) => ({
     id: decodeUtf8(key),
     text: decodeUtf8(value),
   })).flatMap(({ id, text }) => {
-    if (removed.has(id)) return [];
+    if (removedIds.has(id)) return [];
     const { name = '', peerURLs, isLearner = false } = JSON.parse(text) as StoredMember;
     return [{ id, name, learner: isLearner, peerUrls: peerURLs ?? [] }];
   });
@@ -165,8 +165,8 @@ export async function correctMembersFromRaft(
 }
 
 function* findRaftRecords(bytes: Buffer, { start, pattern }: RaftRecord): Generator<RegExpExecArray> {
-  for (let at = bytes.indexOf(start); at >= 0; at = bytes.indexOf(start, at + 1)) {
-    const match = pattern.exec(bytes.toString('utf8', at, at + MAX_RECORD_BYTES));
+  for (let offset = bytes.indexOf(start); offset >= 0; offset = bytes.indexOf(start, offset + 1)) {
+    const match = pattern.exec(bytes.toString('utf8', offset, offset + MAX_RECORD_BYTES));
     if (match !== null) yield match;
   }
 }
@@ -189,17 +189,17 @@ export function parseAlarm(message: Uint8Array): StoredAlarm {
 /** Parses a protobuf message that has only varint fields. */
 function parseVarintFields(message: Uint8Array): ReadonlyMap<bigint, bigint> {
   const fields = new Map<bigint, bigint>();
-  let at = 0;
+  let offset = 0;
   const readVarint = (): bigint => {
     let value = 0n;
-    for (let shift = 0n; shift < 70n && at < message.length; shift += 7n) {
-      const byte = message[at++]!;
+    for (let shift = 0n; shift < 70n && offset < message.length; shift += 7n) {
+      const byte = message[offset++]!;
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) break;
     }
     return value;
   };
-  while (at < message.length) {
+  while (offset < message.length) {
     const tag = readVarint();
     // Another wire type must come from a newer etcd. Return the fields read so far.
     if ((tag & 7n) !== 0n) break;

@@ -36,9 +36,9 @@ export async function restoreToDataDir(
   await removeLeftoverFolders([dataDir, walDir], observer);
   const work = await createWorkFolder(dataDir, snapshot.summary.stream.bytes);
   try {
-    const restored = await restoreToFile(snapshot, path.join(work, 'snapshot.db'), observer);
-    await restoreFileToDataDir({ file: restored.file, hasChecksum: true }, plan, observer);
-    const { size, sha256, statusHash, leasesMade } = restored;
+    const restoredFile = await restoreToFile(snapshot, path.join(work, 'snapshot.db'), observer);
+    await restoreFileToDataDir({ file: restoredFile.file, hasChecksum: true }, plan, observer);
+    const { size, sha256, statusHash, leasesMade } = restoredFile;
     return {
       dataDir: dataDir.path,
       walDir: walDir?.path,
@@ -75,11 +75,11 @@ export async function restoreFileToDataDir(
       separateWalDir === undefined ? stage : await trackForCleanup(createStagingFolder(separateWalDir));
     await withOpenFolder(stage, (place) =>
       withOpenFolder(logStage, async (logPlace) => {
-        const staged = path.join(place, 'data');
-        const nestedWalDir = walDir?.within && path.join(staged, walDir.within);
+        const stagingFolder = path.join(place, 'data');
+        const nestedWalDir = walDir?.within && path.join(stagingFolder, walDir.within);
         const log = separateWalDir === undefined ? nestedWalDir : path.join(logPlace, 'wal');
         const args = [
-          ...restoreArguments(plan, file, staged, log),
+          ...restoreArguments(plan, file, stagingFolder, log),
           ...(hasChecksum ? [] : ['--skip-hash-check']),
         ];
         await runTool(tool.path, args, observer.signal);
@@ -89,7 +89,7 @@ export async function restoreFileToDataDir(
             ? undefined
             : await moveStagedIntoTarget(separateWalDir, log);
         try {
-          await moveStagedIntoTarget(dataDir, staged, separateWalDir?.path);
+          await moveStagedIntoTarget(dataDir, stagingFolder, separateWalDir?.path);
         } catch (error) {
           await takeLogBack?.();
           throw error;
@@ -108,21 +108,21 @@ export function restoreArguments(
   dataDir: string,
   walDir?: string,
 ): string[] {
-  const optionalFlag = (name: string, value: string | undefined): string[] =>
+  const buildOptionalFlag = (name: string, value: string | undefined): string[] =>
     value === undefined ? [] : [`--${name}=${value}`];
   return [
     'snapshot',
     'restore',
     snapshotFile,
     `--data-dir=${dataDir}`,
-    ...optionalFlag('wal-dir', walDir),
-    ...optionalFlag('name', choices.name),
-    ...optionalFlag(
+    ...buildOptionalFlag('wal-dir', walDir),
+    ...buildOptionalFlag('name', choices.name),
+    ...buildOptionalFlag(
       'initial-cluster',
       choices.initialCluster && formatInitialCluster(choices.initialCluster),
     ),
-    ...optionalFlag('initial-cluster-token', choices.initialClusterToken),
-    ...optionalFlag('initial-advertise-peer-urls', choices.peerUrls?.join(',')),
+    ...buildOptionalFlag('initial-cluster-token', choices.initialClusterToken),
+    ...buildOptionalFlag('initial-advertise-peer-urls', choices.peerUrls?.join(',')),
     ...(choices.bumpRevision > 0 ? [`--bump-revision=${choices.bumpRevision}`, '--mark-compacted'] : []),
   ];
 }

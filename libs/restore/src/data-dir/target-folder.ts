@@ -122,8 +122,8 @@ export interface WalFolder extends TargetFolder {
  */
 export async function resolveWalFolder(givenPath: string, dataDir: TargetFolder): Promise<WalFolder> {
   const { owner } = dataDir;
-  const place = await resolveRealPath(givenPath);
-  const relativePath = path.relative(await resolveRealPath(dataDir.path), place);
+  const realPath = await resolveRealPath(givenPath);
+  const relativePath = path.relative(await resolveRealPath(dataDir.path), realPath);
   if (relativePath === '') {
     throw new SnapshotOperationError(
       'restore.data-dir-failed',
@@ -133,8 +133,8 @@ export async function resolveWalFolder(givenPath: string, dataDir: TargetFolder)
   }
   const isWithin = relativePath !== '..' && !relativePath.startsWith(`..${path.sep}`);
   // An existing folder may be a mount point, so it is filled separately.
-  const isThere = (await stat(place).catch(() => undefined)) !== undefined;
-  if (isWithin && !isThere) return { path: place, exists: false, owner, within: relativePath };
+  const pathExists = (await stat(realPath).catch(() => undefined)) !== undefined;
+  if (isWithin && !pathExists) return { path: realPath, exists: false, owner, within: relativePath };
   const walFolder = await resolveTargetFolder(givenPath, 'WAL directory');
   return walFolder.exists ? walFolder : { ...walFolder, owner };
 }
@@ -195,13 +195,14 @@ export async function removeLeftoverFolders(
   folders: readonly (TargetFolder | undefined)[],
   observer: Observer,
 ): Promise<void> {
-  const places = new Set<string>();
+  const candidateFolders = new Set<string>();
   for (const folder of folders) {
     if (folder === undefined) continue;
-    places.add(path.dirname(folder.path));
-    if (folder.exists) places.add(folder.path);
+    candidateFolders.add(path.dirname(folder.path));
+    if (folder.exists) candidateFolders.add(folder.path);
   }
-  for (const place of places) await removeLeftovers(place, (name) => name.startsWith(WORK_PREFIX), observer);
+  for (const folder of candidateFolders)
+    await removeLeftovers(folder, (name) => name.startsWith(WORK_PREFIX), observer);
 }
 
 /**
@@ -225,8 +226,8 @@ export async function moveStagedIntoTarget(
     ? (await readdir(staged)).sort((a, b) => installOrder(a) - installOrder(b))
     : undefined;
   const movedPaths: string[] = [];
-  const undo = async (): Promise<void> => {
-    for (const each of movedPaths) await removeTree(each);
+  const undoMoves = async (): Promise<void> => {
+    for (const movedPath of movedPaths) await removeTree(movedPath);
   };
   try {
     if (names === undefined) {
@@ -241,7 +242,7 @@ export async function moveStagedIntoTarget(
       }
     }
   } catch (cause) {
-    await undo();
+    await undoMoves();
     if (cause instanceof SnapshotOperationError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;
     throw new SnapshotOperationError(
@@ -251,7 +252,7 @@ export async function moveStagedIntoTarget(
     );
   }
   await syncFolder(names === undefined ? path.dirname(folder) : folder);
-  return undo;
+  return undoMoves;
 }
 
 function installOrder(name: string): number {

@@ -24,7 +24,7 @@ export interface OwnerKeyDescription {
  * Builds the store arguments of a command. They include the id, so that a new host cannot accept a different
  * store.
  */
-export function storeDescriptionArguments({
+export function buildStoreDescriptionArguments({
   address = 'STORE',
   id,
   hasIdentity,

@@ -25,18 +25,18 @@ export function findDeclaredStatefulSet({
   if (labels['etcd-kloset.io/declared-by'] !== 'controller' || !KUBERNETES_NAME.test(cluster))
     return undefined;
   const pods = etcd.members.map(({ peerUrls }) => peerUrls.map(parsePodUrl).find(Boolean));
-  const [first] = pods;
-  if (first === undefined) return undefined;
-  if (pods.some((pod) => pod?.set !== first.set || pod.namespace !== first.namespace)) return undefined;
+  const [firstPod] = pods;
+  if (firstPod === undefined) return undefined;
+  if (pods.some((pod) => pod?.set !== firstPod.set || pod.namespace !== firstPod.namespace)) return undefined;
   // k0smotron's peer URLs omit the namespace, but the endpoint that the backup read has it.
-  const namespace = first.namespace ?? parsePodUrl(etcd.endpoint ?? '')?.namespace;
+  const namespace = firstPod.namespace ?? parsePodUrl(etcd.endpoint ?? '')?.namespace;
   // The cluster's name is `[MANAGEMENT.]NAMESPACE.NAME`, and NAME can contain dots.
   const prefixes = cluster.split('.').slice(0, -1);
   if (namespace === undefined || !prefixes.slice(0, 2).includes(namespace)) return undefined;
   return {
     management: prefixes[0] === namespace ? undefined : prefixes[0],
     namespace,
-    statefulSet: first.set,
+    statefulSet: firstPod.set,
   };
 }
 

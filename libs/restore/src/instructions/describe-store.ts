@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
-  epochOfKeyFile,
-  labelOfKeyFile,
+  parseKeyFileEpoch,
+  parseKeyFileLabel,
   readKeyFiles,
   readRecipientKinds,
   type Store,
@@ -29,8 +29,8 @@ export async function describeStore({ id, storage }: Store): Promise<StoreDescri
 async function listOwnerKeys(storage: Storage): Promise<OwnerKeyDescription[]> {
   try {
     return (await readKeyFiles(storage)).flatMap((file): OwnerKeyDescription[] => {
-      const name = labelOfKeyFile(file.name);
-      if (name === undefined || epochOfKeyFile(file.name) !== undefined) return [];
+      const name = parseKeyFileLabel(file.name);
+      if (name === undefined || parseKeyFileEpoch(file.name) !== undefined) return [];
       return [
         { name, opensWith: readRecipientKinds(file).includes('passphrase') ? 'passphrase' : 'identity' },
       ];

@@ -14,16 +14,17 @@ export function detectDistribution(summary: Pick<SnapshotSummary, 'attachments' 
 } {
   const hasAttachmentMatching = (pattern: RegExp): boolean =>
     summary.attachments.some(({ name }) => pattern.test(name));
-  const certainResult = (distribution: RecoveredDistribution) => ({ distribution, isCertain: true });
-  if (hasAttachmentMatching(/^etc\/kubernetes\/static-pod-resources\//)) return certainResult('openshift');
-  if (hasAttachmentMatching(/^var\/lib\/rancher\/k3s\/|^etc\/rancher\/k3s\//)) return certainResult('k3s');
-  if (hasAttachmentMatching(/^var\/lib\/rancher\/rke2\/|^etc\/rancher\/rke2\//)) return certainResult('rke2');
-  if (hasAttachmentMatching(/^etc\/kubernetes\//)) return certainResult('kubeadm');
-  if (hasAttachmentMatching(/^controlplane\.yaml$/)) return certainResult('talos');
+  const toCertainResult = (distribution: RecoveredDistribution) => ({ distribution, isCertain: true });
+  if (hasAttachmentMatching(/^etc\/kubernetes\/static-pod-resources\//)) return toCertainResult('openshift');
+  if (hasAttachmentMatching(/^var\/lib\/rancher\/k3s\/|^etc\/rancher\/k3s\//)) return toCertainResult('k3s');
+  if (hasAttachmentMatching(/^var\/lib\/rancher\/rke2\/|^etc\/rancher\/rke2\//))
+    return toCertainResult('rke2');
+  if (hasAttachmentMatching(/^etc\/kubernetes\//)) return toCertainResult('kubeadm');
+  if (hasAttachmentMatching(/^controlplane\.yaml$/)) return toCertainResult('talos');
   const { prefixes = [] } = summary.kubernetes ?? {};
   if (prefixes.some((prefix) => /^\/(kubernetes|openshift)\.io/.test(prefix)))
-    return certainResult('openshift');
-  if (!isKubernetesSnapshot(summary)) return certainResult('etcd');
+    return toCertainResult('openshift');
+  if (!isKubernetesSnapshot(summary)) return toCertainResult('etcd');
   // K3s and RKE2 append eight random hexadecimal digits to member names.
   const { members } = summary.etcd;
   const isRancher = members.length > 0 && members.every(({ name }) => /-[0-9a-f]{8}$/.test(name));

@@ -48,13 +48,13 @@ export async function buildDistributionProcedure(
   isOnHost: (file: string) => Promise<boolean>,
   nodes: readonly string[] = [],
 ): Promise<Handover | undefined> {
-  if (member === 'talos') return talosProcedure(snapshot, nodes);
+  if (member === 'talos') return buildTalosProcedure(snapshot, nodes);
   switch (member.kind) {
     case 'k3s':
     case 'rke2':
-      return rancherProcedure(member, snapshot);
+      return buildRancherProcedure(member, snapshot);
     case 'openshift':
-      return openshiftProcedure(snapshot, await hasOlderScripts(isOnHost));
+      return buildOpenshiftProcedure(snapshot, await hasOlderScripts(isOnHost));
     case 'kubeadm':
     case 'systemd':
       return undefined;
@@ -69,7 +69,7 @@ const OTHER_SERVERS = 'every other server';
  * data. A server with neither data nor a `server:` line, typically the first of a cluster, would start a
  * separate cluster (k3s, pkg/etcd/etcd.go, Start).
  */
-function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): Handover {
+function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): Handover {
   const isK3s = member.kind === 'k3s';
   const program = isK3s ? 'k3s' : 'rke2';
   const service = isK3s ? 'k3s' : 'rke2-server';
@@ -81,7 +81,7 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;
   const dataDir = path.posix.dirname(server);
   const dataDirFlags = dataDir === `/var/lib/rancher/${program}` ? [] : [`--data-dir=${dataDir}`];
-  const clusterResetStep = (...extraArguments: readonly string[]): HandoverStep => ({
+  const buildClusterResetStep = (...extraArguments: readonly string[]): HandoverStep => ({
     title: extraArguments.length === 0 ? 'Reset the cluster to this server' : 'Restore the snapshot',
     on: 'first',
     where: THIS_SERVER,
@@ -90,7 +90,7 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
   });
   // etcd and the API server are part of the K3s process. In RKE2 they are pods, which survive when its unit
   // stops.
-  const stopping = isK3s
+  const stopCommand = isK3s
     ? 'systemctl stop k3s'
     : shellCommand([
         ...(dataDirFlags.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]),
@@ -100,7 +100,7 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
     title: where === THIS_SERVER ? 'Stop the server' : 'Stop the other servers',
     on: where === THIS_SERVER ? 'first' : 'others',
     where,
-    command: stopping,
+    command: stopCommand,
     why: `A server that keeps running with the old data would conflict with the restored one.${
       isK3s
         ? ''
@@ -128,7 +128,7 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
       where: OTHER_SERVERS,
       command: joinCommand(
         program,
-        `server: https://${reachableAddress(member) ?? 'RESTORED'}:${isK3s ? 6443 : 9345}`,
+        `server: https://${findReachableAddress(member) ?? 'RESTORED'}:${isK3s ? 6443 : 9345}`,
       ),
       why:
         'The first server of a cluster has no such line. Without it, that server would start an empty cluster, and agents would connect to it. ' +
@@ -156,10 +156,10 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
     commands: [
       ...stop,
       // Without --etcd-s3=false, a server that stores snapshots in S3 would look for the path there.
-      clusterResetStep(`--cluster-reset-restore-path=${folder}/${file}`, '--etcd-s3=false'),
+      buildClusterResetStep(`--cluster-reset-restore-path=${folder}/${file}`, '--etcd-s3=false'),
       ...rejoin,
     ],
-    withoutBackup: [...stop, clusterResetStep(), ...rejoin],
+    withoutBackup: [...stop, buildClusterResetStep(), ...rejoin],
     source: isK3s ? 'K3s documentation: k3s etcd-snapshot' : 'RKE2 documentation: Backup and Restore',
   };
 }
@@ -174,7 +174,7 @@ function joinCommand(program: string, line: string): string {
  * Returns the address at which other hosts reach this one. It skips loopback and names that are unsafe in a
  * shell.
  */
-export function reachableAddress({ peerUrls }: Pick<HostMember, 'peerUrls'>): string | undefined {
+export function findReachableAddress({ peerUrls }: Pick<HostMember, 'peerUrls'>): string | undefined {
   return peerUrls
     .map((url) => (URL.canParse(url) ? new URL(url).hostname : ''))
     .find((host) => /^[\w.:[\]-]+$/.test(host) && !/^(localhost$|127\.|\[::1\]|-)/.test(host));
@@ -206,7 +206,7 @@ async function hasOlderScripts(isOnHost: (file: string) => Promise<boolean>): Pr
  *
  * @param isOlder whether the release is 4.17 or earlier
  */
-function openshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean): Handover {
+function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean): Handover {
   // Use the timestamp format of cluster-backup.sh: 2026-01-02_030405.
   const stamp = time.slice(0, 19).replace('T', '_').replaceAll(':', '');
   const folder = `/home/core/etcd-kloset-${id}`;
@@ -223,7 +223,7 @@ function openshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean): Han
         what: "OpenShift's restore script, which its etcd operator installs",
       },
     ],
-    commands: isOlder ? olderOpenshiftCommands(folder, id) : openshiftCommands(folder),
+    commands: isOlder ? buildOlderOpenshiftCommands(folder, id) : buildOpenshiftCommands(folder),
     withoutBackup: isOlder
       ? []
       : [
@@ -250,7 +250,7 @@ function restoreScriptStep(folder: string): HandoverStep {
   };
 }
 
-function openshiftCommands(folder: string): HandoverStep[] {
+function buildOpenshiftCommands(folder: string): HandoverStep[] {
   return [
     {
       title: 'Stop etcd',
@@ -282,7 +282,7 @@ function openshiftCommands(folder: string): HandoverStep[] {
  * The steps that all releases up to 4.17 share. The later steps differ, and are in each release's
  * documentation.
  */
-function olderOpenshiftCommands(folder: string, id: string): HandoverStep[] {
+function buildOlderOpenshiftCommands(folder: string, id: string): HandoverStep[] {
   const backupFolder = `/root/before-${id}`;
   return [
     {
@@ -323,7 +323,7 @@ const WORKSTATION = 'where talosctl works';
  * Talos has no shell, so the snapshot is uploaded from a workstation to a node that is waiting to be
  * bootstrapped.
  */
-function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]): Handover {
+function buildTalosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]): Handover {
   const [firstNode = 'ONE_NODE'] = nodes;
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}.db`;
   return {
@@ -333,7 +333,7 @@ function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]):
       { path: '~/.talos/config', what: 'the configuration of talosctl, with a certificate for this cluster' },
     ],
     commands: [
-      ...talosPreparationSteps(nodes),
+      ...buildTalosPreparationSteps(nodes),
       {
         title: 'Restore the snapshot',
         on: 'elsewhere',
@@ -343,7 +343,7 @@ function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]):
       },
     ],
     withoutBackup: [
-      ...talosPreparationSteps(nodes),
+      ...buildTalosPreparationSteps(nodes),
       {
         title: 'Recover from the newest copy',
         on: 'elsewhere',
@@ -356,15 +356,15 @@ function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]):
   };
 }
 
-function talosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
-  const commandForEachNode = (command: (node: string) => string): string =>
+function buildTalosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
+  const buildCommandForEachNode = (command: (node: string) => string): string =>
     (nodes.length === 0 ? ['NODE'] : nodes).map(command).join('\n');
   return [
     {
       title: 'Copy the database of each node',
       on: 'elsewhere',
       where: WORKSTATION,
-      command: commandForEachNode(
+      command: buildCommandForEachNode(
         (node) => `talosctl -n ${node} read /var/lib/etcd/member/snap/db > ${node}.db`,
       ),
       why: 'Do this for each control-plane node. The next step wipes its data, so this will be the only copy.',
@@ -373,7 +373,7 @@ function talosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
       title: "Wipe etcd's data on the nodes",
       on: 'elsewhere',
       where: WORKSTATION,
-      command: commandForEachNode(
+      command: buildCommandForEachNode(
         (node) => `talosctl -n ${node} reset --graceful=false --reboot --system-labels-to-wipe=EPHEMERAL`,
       ),
       why: 'Do this for each control-plane node after its copy is complete. The node keeps its configuration.',
@@ -382,7 +382,7 @@ function talosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
       title: 'Wait until the nodes are ready',
       on: 'elsewhere',
       where: WORKSTATION,
-      command: commandForEachNode((node) => `talosctl -n ${node} service etcd`),
+      command: buildCommandForEachNode((node) => `talosctl -n ${node} service etcd`),
       why: "Continue when each node reports 'Preparing'.",
     },
   ];

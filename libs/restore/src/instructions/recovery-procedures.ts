@@ -4,14 +4,14 @@ import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
 import { type RecoveredDistribution } from './detect-distribution.ts';
 import {
   buildDistributionProcedure,
-  reachableAddress,
+  findReachableAddress,
   type HandoverStep,
 } from './distribution-procedures.ts';
 import {
   listSignInCommands,
   type RestorePointChoice,
   restorePointArguments,
-  storeDescriptionArguments,
+  buildStoreDescriptionArguments,
   type StoreDescription,
 } from './command-arguments.ts';
 import { listRestoreRunProcedures } from './restore-run-manifest.ts';
@@ -63,14 +63,14 @@ export async function listRecoveryProcedures(
   const hosts = listRecoveryHosts(summary, choices.host);
   const commands = buildCommands(summary, store, choices);
   const isInPlace = distribution === 'kubeadm' || distribution === 'etcd';
-  const preparation = preparationSteps(
+  const preparation = buildPreparationSteps(
     store,
     commands,
     isInPlace ? 'all' : distribution === 'talos' ? 'elsewhere' : 'first',
   );
   const procedures = isInPlace
-    ? inPlaceProcedures(distribution, commands, preparation, hosts)
-    : await distributionProcedures(summary, distribution, commands, preparation, hosts);
+    ? buildInPlaceProcedures(distribution, commands, preparation, hosts)
+    : await buildDistributionProcedures(summary, distribution, commands, preparation, hosts);
   const { storeName } = choices;
   const declarative = storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
@@ -95,20 +95,20 @@ function listRecoveryHosts({ etcd }: SnapshotSummary, chosenHost: string | undef
     .map(({ id, name, peerUrls }) => ({
       id,
       name: name || id,
-      address: reachableAddress({ peerUrls }),
+      address: findReachableAddress({ peerUrls }),
       peerUrls,
     }));
-  const first =
+  const firstHost =
     chosenHost === undefined
       ? (hosts.find(({ id }) => id === etcd.memberId) ?? hosts[0])
       : (hosts.find(({ name, address }) => name === chosenHost || address === chosenHost) ??
         newHost(chosenHost));
-  return first === undefined ? [] : [first, ...hosts.filter((host) => host !== first)];
+  return firstHost === undefined ? [] : [firstHost, ...hosts.filter((host) => host !== firstHost)];
 }
 
 function newHost(address: string): RecoveryHost {
   const peerUrls = [`https://${address}:2380`];
-  return { name: address, address: reachableAddress({ peerUrls }), peerUrls };
+  return { name: address, address: findReachableAddress({ peerUrls }), peerUrls };
 }
 
 function selectStepHosts(on: RecoveryStep['on'], hosts: readonly RecoveryHost[]): readonly RecoveryHost[] {
@@ -127,18 +127,18 @@ function selectStepHosts(on: RecoveryStep['on'], hosts: readonly RecoveryHost[])
 /** Builds the etcd-kloset commands of a recovery, in the form that the manual uses. */
 function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription, choices: RecoveryChoices) {
   const { reference = id } = choices;
-  const inStore = storeDescriptionArguments(store);
-  const ofCluster = [...inStore, '--cluster', cluster];
+  const storeFlags = buildStoreDescriptionArguments(store);
+  const clusterFlags = [...storeFlags, '--cluster', cluster];
   const pointArguments = restorePointArguments(choices);
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
   return {
-    snapshots: formatCommand('snapshots', ...ofCluster),
+    snapshots: formatCommand('snapshots', ...clusterFlags),
     recover: (...extraArguments: readonly string[]) =>
-      formatCommand('recover', reference, ...extraArguments, ...ofCluster, ...pointArguments),
-    goOnFromMember: formatCommand('recover', '--from-member', ...ofCluster),
-    follow: formatCommand('recover', ...inStore, '--recovery-plan', 'etcd-recovery-plan.txt'),
+      formatCommand('recover', reference, ...extraArguments, ...clusterFlags, ...pointArguments),
+    goOnFromMember: formatCommand('recover', '--from-member', ...clusterFlags),
+    follow: formatCommand('recover', ...storeFlags, '--recovery-plan', 'etcd-recovery-plan.txt'),
     restore: (...extraArguments: readonly string[]) =>
-      formatCommand('restore', reference, ...ofCluster, ...pointArguments, ...extraArguments),
+      formatCommand('restore', reference, ...clusterFlags, ...pointArguments, ...extraArguments),
   };
 }
 
@@ -147,7 +147,11 @@ const ARCHIVE = [
   'export PATH=$PATH:/opt/etcd-kloset',
 ];
 
-function preparationSteps(store: StoreDescription, { snapshots }: Commands, on: RecoveryStep['on']): Step[] {
+function buildPreparationSteps(
+  store: StoreDescription,
+  { snapshots }: Commands,
+  on: RecoveryStep['on'],
+): Step[] {
   const key = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
   return [
     {
@@ -166,7 +170,7 @@ function preparationSteps(store: StoreDescription, { snapshots }: Commands, on: 
 }
 
 /** The procedures for distributions whose etcd etcd-kloset restores in place. */
-function inPlaceProcedures(
+function buildInPlaceProcedures(
   distribution: 'kubeadm' | 'etcd',
   commands: Commands,
   preparation: readonly Step[],
@@ -178,7 +182,7 @@ function inPlaceProcedures(
     command: commands.follow,
     next: 'Use /var/lib/etcd-kloset/etcd-recovery-plan.txt from the first host. Recover the hosts one after another without delay. etcd becomes available once a majority is recovered.',
   };
-  const end: Step[] = distribution === 'etcd' ? [] : [finalCheckStep('kubectl get nodes', 'elsewhere')];
+  const end: Step[] = distribution === 'etcd' ? [] : [buildFinalCheckStep('kubectl get nodes', 'elsewhere')];
   const undo = '`etcd-kloset recover --undo` returns the host to its previous state.';
   return [
     {
@@ -242,12 +246,12 @@ function inPlaceProcedures(
         ...end,
       ],
     },
-    ...(distribution === 'etcd' ? [dataDirProcedure(commands, preparation, hosts)] : []),
+    ...(distribution === 'etcd' ? [buildDataDirProcedure(commands, preparation, hosts)] : []),
   ];
 }
 
 /** The procedure for an etcd that is started by neither a systemd unit nor a static pod. */
-function dataDirProcedure(
+function buildDataDirProcedure(
   commands: Commands,
   preparation: readonly Step[],
   hosts: readonly RecoveryHost[],
@@ -261,39 +265,39 @@ function dataDirProcedure(
       {
         title: 'Create the data directory',
         on: 'first',
-        command: commands.restore('--data-dir', '/var/lib/etcd-restored', ...memberArguments(hosts)),
+        command: commands.restore('--data-dir', '/var/lib/etcd-restored', ...buildMemberArguments(hosts)),
         next: 'The output gives the command for each other member, with the token that they all need, and explains how to start etcd.',
       },
     ],
   };
 }
 
-function memberArguments(hosts: readonly RecoveryHost[]): string[] {
-  const [first] = hosts;
-  if (first === undefined) return [];
+function buildMemberArguments(hosts: readonly RecoveryHost[]): string[] {
+  const [firstHost] = hosts;
+  if (firstHost === undefined) return [];
   const members = new Map(hosts.map(({ name, peerUrls }) => [name, peerUrls]));
-  return ['--name', first.name, '--initial-cluster', formatInitialCluster(members)];
+  return ['--name', firstHost.name, '--initial-cluster', formatInitialCluster(members)];
 }
 
 /**
  * The procedures for K3s, RKE2, OpenShift and Talos. etcd-kloset writes the snapshot where their own tools
  * expect it.
  */
-async function distributionProcedures(
+async function buildDistributionProcedures(
   summary: SnapshotSummary,
   distribution: Exclude<RecoveredDistribution, 'kubeadm' | 'etcd'>,
   commands: Commands,
   preparation: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
-  const [first] = hosts;
+  const [firstHost] = hosts;
   const procedure = (await buildDistributionProcedure(
     distribution === 'talos'
       ? distribution
       : {
           kind: distribution,
-          configuredIn: etcdConfigPath(summary, distribution),
-          peerUrls: first?.peerUrls ?? [],
+          configuredIn: findEtcdConfigPath(summary, distribution),
+          peerUrls: firstHost?.peerUrls ?? [],
         },
     summary,
     // Assume a recent OpenShift release. On the host, `recover` prints the commands for the actual release.
@@ -319,7 +323,7 @@ async function distributionProcedures(
   };
   const steps = toSteps(procedure.commands);
   // K3s and RKE2 must be stopped before anything is written next to their data.
-  const at = Math.max(
+  const resetIndex = Math.max(
     0,
     procedure.commands.findIndex(({ command }) => command.includes('--cluster-reset')),
   );
@@ -329,7 +333,7 @@ async function distributionProcedures(
       name: 'snapshot',
       title: 'From this snapshot',
       when: 'etcd is down or contains bad data.',
-      steps: [...preparation, ...steps.slice(0, at), write, ...steps.slice(at), ...end],
+      steps: [...preparation, ...steps.slice(0, resetIndex), write, ...steps.slice(resetIndex), ...end],
     },
     {
       name: 'member',
@@ -343,12 +347,12 @@ async function distributionProcedures(
 /**
  * Returns the path of etcd's configuration. The path of the attached token reveals a custom data directory.
  */
-function etcdConfigPath({ attachments }: SnapshotSummary, distribution: RecoveredDistribution): string {
+function findEtcdConfigPath({ attachments }: SnapshotSummary, distribution: RecoveredDistribution): string {
   const token = attachments.map(({ name }) => /^(.+)\/server\/token$/.exec(name)?.[1]).find(Boolean);
   return `/${token ?? `var/lib/rancher/${distribution}`}/server/db/etcd/config`;
 }
 
-function finalCheckStep(command: string, on: RecoveryStep['on']): Step {
+function buildFinalCheckStep(command: string, on: RecoveryStep['on']): Step {
   return {
     title: 'Check that the cluster works',
     on,
@@ -358,13 +362,13 @@ function finalCheckStep(command: string, on: RecoveryStep['on']): Step {
 }
 
 const NODES = {
-  k3s: [finalCheckStep('k3s kubectl get nodes', 'first')],
+  k3s: [buildFinalCheckStep('k3s kubectl get nodes', 'first')],
   rke2: [
-    finalCheckStep(
+    buildFinalCheckStep(
       '/var/lib/rancher/rke2/bin/kubectl --kubeconfig /etc/rancher/rke2/rke2.yaml get nodes',
       'first',
     ),
   ],
   openshift: [],
-  talos: [finalCheckStep('kubectl get nodes', 'elsewhere')],
+  talos: [buildFinalCheckStep('kubectl get nodes', 'elsewhere')],
 } as const;

@@ -52,8 +52,8 @@ export function listRestoreRunProcedures(
   // The name is new each time, so that the commands never report the result of an earlier restore.
   const name = `restore-${randomBytes(4).toString('hex')}`;
   const snapshot = reference === 'latest' ? reference : summary.id;
-  const from = { cluster: summary.cluster, store, snapshot, revision, time };
-  const manifest = buildRestoreRunManifest({ name, namespace, statefulSet, ...from });
+  const restoreSource = { cluster: summary.cluster, store, snapshot, revision, time };
+  const manifest = buildRestoreRunManifest({ name, namespace, statefulSet, ...restoreSource });
   return [
     {
       name: 'restore-run' as const,
@@ -70,12 +70,12 @@ function listSteps(name: string, manifest: string, { management, namespace }: De
   const kubectl = `kubectl --namespace ${namespace}`;
   const run = `restorerun/${name}`;
   const user = `"$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`;
-  const where = management === undefined ? 'that runs this etcd' : management;
+  const locationPhrase = management === undefined ? 'that runs this etcd' : management;
   return [
     {
       title: 'Create the RestoreRun',
       command: `kubectl create --filename - <<'END'\n${manifest}\nEND`,
-      next: `Run kubectl against the management cluster ${where}. The controller changes nothing until you approve its plan.`,
+      next: `Run kubectl against the management cluster ${locationPhrase}. The controller changes nothing until you approve its plan.`,
     },
     {
       title: 'Read the plan',

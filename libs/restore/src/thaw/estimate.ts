@@ -1,6 +1,6 @@
 import { type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { totalAmount, type ColdChunk, staysThawedThroughRestore, type ThawPlan } from './thaw-plan.ts';
+import { sumChunkSizes, type ColdChunk, staysThawedThroughRestore, type ThawPlan } from './thaw-plan.ts';
 
 /** The requests, time and cost of making all chunks of a plan readable with one retrieval tier. */
 export interface ThawEstimate extends ThawParameters {
@@ -38,16 +38,16 @@ export function estimateThaw(
   now = new Date(),
 ): ThawEstimate {
   const frozenChunks = plan.cold.filter(({ state }) => state === 'frozen');
-  const { bytes } = totalAmount(frozenChunks);
+  const { bytes } = sumChunkSizes(frozenChunks);
   const times = frozenChunks.map(({ storageClass }) =>
-    typicalRetrievalTime(storageClass, parameters.tier, bytes),
+    getTypicalRetrievalTime(storageClass, parameters.tier, bytes),
   );
   const refusedBy = new Set(
     frozenChunks.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
   );
   const knownTimes = times.filter((time) => time !== undefined && time !== 'none');
-  const usualTime = knownTimes.length === times.length ? slowestTime(knownTimes) : undefined;
-  const requestedChunks = chunksToRequest(plan, parameters.tier, now);
+  const usualTime = knownTimes.length === times.length ? findSlowestTime(knownTimes) : undefined;
+  const requestedChunks = listChunksToRequest(plan, parameters.tier, now);
   return {
     ...parameters,
     refusedBy: [...refusedBy].sort(),
@@ -62,12 +62,12 @@ export function estimateThaw(
 }
 
 /** Selects the frozen chunks, and the thawed ones that would expire before the restore can finish. */
-export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()): ColdChunk[] {
-  const waits = plan.cold.map(({ state, storageClass }) => {
-    const time = state === 'thawed' ? undefined : typicalRetrievalTime(storageClass, tier);
+export function listChunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()): ColdChunk[] {
+  const waitTimes = plan.cold.map(({ state, storageClass }) => {
+    const time = state === 'thawed' ? undefined : getTypicalRetrievalTime(storageClass, tier);
     return time === undefined || time === 'none' ? 0 : time.mostMs;
   });
-  const waitMs = waits.reduce((longestWait, wait) => Math.max(longestWait, wait), 0);
+  const waitMs = waitTimes.reduce((longestWait, wait) => Math.max(longestWait, wait), 0);
   return plan.cold.filter(
     (chunk) =>
       chunk.state === 'frozen' ||
@@ -79,10 +79,11 @@ export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()
  * Selects the retrievals in progress that a faster tier may speed up. Their current tier is unknown, but the
  * server rejects a request that is no faster, free of charge.
  */
-export function chunksToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier): ColdChunk[] {
+export function listChunksToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier): ColdChunk[] {
   if (tier === 'bulk') return [];
   return cold.filter(
-    ({ state, storageClass }) => state === 'thawing' && typicalRetrievalTime(storageClass, tier) !== 'none',
+    ({ state, storageClass }) =>
+      state === 'thawing' && getTypicalRetrievalTime(storageClass, tier) !== 'none',
   );
 }
 
@@ -91,7 +92,7 @@ export function chunksToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier
  * thawed, the copies that expire too soon. Extending those at every poll would be charged each time, and a
  * one-day copy would still expire before a two-day retrieval finishes.
  */
-export function chunksToRequestAgain(cold: readonly ColdChunk[], now = new Date()): ColdChunk[] {
+export function listChunksToRequestAgain(cold: readonly ColdChunk[], now = new Date()): ColdChunk[] {
   return cold.every(({ state }) => state === 'thawed')
     ? cold.filter((chunk) => !staysThawedThroughRestore(chunk, now, 0))
     : cold.filter(({ state }) => state === 'frozen');
@@ -121,7 +122,7 @@ function computeCost(
   for (const [storageClass, { bytes }] of plan.hotClasses) {
     readingCost += ((list.read[storageClass] ?? 0) * bytes) / GB;
   }
-  const copies = ((totalAmount(requestedChunks).bytes / GB) * list.copyGbMonth * days) / DAYS_OF_MONTH;
+  const copies = ((sumChunkSizes(requestedChunks).bytes / GB) * list.copyGbMonth * days) / DAYS_OF_MONTH;
   const { currency, source, asOf } = list;
   const total = requests + retrieval + copies + readingCost;
   return { currency, requests, retrieval, copies, reading: readingCost, total, prices: { source, asOf } };
@@ -171,7 +172,7 @@ export const THAW_TIERS = ['expedited', 'standard', 'bulk'] as const satisfies r
  * @param bytes the total size of everything that is thawed together
  * @returns `none` if the class does not support the tier, or undefined if the class is unknown
  */
-function typicalRetrievalTime(
+function getTypicalRetrievalTime(
   storageClass: string | undefined,
   tier: ThawTier,
   bytes = 0,
@@ -184,7 +185,7 @@ function typicalRetrievalTime(
 }
 
 /** Returns the duration of retrievals that run in parallel, which is that of the slowest. */
-function slowestTime(times: readonly UsualTime[]): UsualTime | undefined {
+function findSlowestTime(times: readonly UsualTime[]): UsualTime | undefined {
   if (times.length === 0) return undefined;
   return {
     leastMs: Math.max(...times.map(({ leastMs }) => leastMs)),
@@ -236,7 +237,7 @@ export const AWS_LIST: PriceList = {
  * Returns the AWS prices for an AWS bucket. Other servers get none, because a wrong price is worse than no
  * price.
  */
-export function defaultPriceList(url: string): PriceList | undefined {
+export function getDefaultPriceList(url: string): PriceList | undefined {
   if (!URL.canParse(url)) return undefined;
   const { protocol, searchParams } = new URL(url);
   return protocol === 's3:' && !searchParams.has('endpoint') ? AWS_LIST : undefined;

@@ -28,23 +28,23 @@ interface WantedParts {
 }
 
 /** Lists all chunks that a snapshot needs. Its record has them unencrypted, so no key is required. */
-export function chunksOfRecord({ needs }: Pick<PlainRecord, 'needs'>): WantedChunks {
+export function listRecordChunks({ needs }: Pick<PlainRecord, 'needs'>): WantedChunks {
   return new Map(needs.filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]));
 }
 
 /** Lists the chunks that a restore would read now, with replacement objects in place of lost ones. */
-export async function chunksToRead(
+export async function listChunksToRead(
   cluster: Pick<Cluster, 'store' | 'id'>,
   snapshot: string,
 ): Promise<WantedChunks> {
   const { needs } = await readPlainRecord(cluster, snapshot);
-  return chunksOfRecord(
+  return listRecordChunks(
     applyReplacementsToNeeds(needs, await readUnverifiedReplacements(cluster, undefined, { needs })),
   );
 }
 
 /** Lists the chunks that a restore of the given parts reads. */
-export function chunksOfSnapshot(
+export function listSnapshotChunks(
   { summary, map, loss }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss'>,
   { database, attachments }: WantedParts,
 ): WantedChunks {
@@ -137,34 +137,34 @@ export async function planThaw(
   );
 
   const lostNames: string[] = [];
-  const hot: Sized[] = [];
-  const doubtful: Pick<ColdChunk, 'name' | 'version' | 'size'>[] = [];
+  const hotChunks: Sized[] = [];
+  const possiblyColdChunks: Pick<ColdChunk, 'name' | 'version' | 'size'>[] = [];
   for (const [name, wantedSize] of sizesByName) {
     const info = listedObjects.get(name);
     const size = wantedSize ?? info?.size;
     if (size === undefined || (isListed && info?.size !== size)) lostNames.push(name);
     else if (cold === undefined || cold.isReadable(info?.storageClass))
-      hot.push({ size, storageClass: info?.storageClass });
-    else doubtful.push({ name, size });
+      hotChunks.push({ size, storageClass: info?.storageClass });
+    else possiblyColdChunks.push({ name, size });
   }
   const absentNames: string[] = [];
   await forEachConcurrently(lostNames, STATUS_REQUESTS, async (name) => {
     const originalVersion = cold && (await findOriginalVersion(storage, name, sizesByName.get(name), signal));
     if (originalVersion === undefined) absentNames.push(name);
-    else doubtful.push({ name, version: originalVersion.version, size: originalVersion.size });
+    else possiblyColdChunks.push({ name, version: originalVersion.version, size: originalVersion.size });
   });
   const coldChunks: ColdChunk[] = [];
-  await forEachConcurrently(doubtful, STATUS_REQUESTS, async (chunk) => {
+  await forEachConcurrently(possiblyColdChunks, STATUS_REQUESTS, async (chunk) => {
     const now = await fetchChunkState(cold!, chunk, signal);
     if (now === undefined) absentNames.push(chunk.name);
-    else if (now === 'hot') hot.push({ size: chunk.size, storageClass: undefined });
+    else if (now === 'hot') hotChunks.push({ size: chunk.size, storageClass: undefined });
     else coldChunks.push(now);
   });
   return {
     url: storage.url,
     made: new Date(),
-    hot: totalAmount(hot),
-    hotClasses: sumByClass(hot),
+    hot: sumChunkSizes(hotChunks),
+    hotClasses: sumByClass(hotChunks),
     ...summarizeColdChunks(coldChunks),
     absent: absentNames.sort(),
   };
@@ -180,8 +180,8 @@ export async function fetchChunkState(
   const retrieval = await cold.warmth(name, { signal, version });
   if (retrieval === undefined || retrieval.state === 'hot') return retrieval && 'hot';
   const { state, storageClass } = retrieval;
-  const until = retrieval.state === 'thawed' ? retrieval.until : undefined;
-  return { name, version, size, storageClass, state, until };
+  const thawedUntil = retrieval.state === 'thawed' ? retrieval.until : undefined;
+  return { name, version, size, storageClass, state, until: thawedUntil };
 }
 
 /**
@@ -213,14 +213,19 @@ function summarizeColdChunks(
 ): Pick<ThawPlan, 'cold' | 'frozen' | 'thawing' | 'thawed'> {
   const filterByState = (requiredState: ColdChunk['state']): readonly ColdChunk[] =>
     cold.filter(({ state }) => state === requiredState);
-  const ends = filterByState('thawed').flatMap(({ until }) => (until === undefined ? [] : [until.getTime()]));
+  const expiryTimes = filterByState('thawed').flatMap(({ until }) =>
+    until === undefined ? [] : [until.getTime()],
+  );
   return {
     cold: [...cold].sort((a, b) => (a.name < b.name ? -1 : 1)),
-    frozen: totalAmount(filterByState('frozen')),
-    thawing: totalAmount(filterByState('thawing')),
+    frozen: sumChunkSizes(filterByState('frozen')),
+    thawing: sumChunkSizes(filterByState('thawing')),
     thawed: {
-      ...totalAmount(filterByState('thawed')),
-      until: ends.length === 0 ? undefined : new Date(ends.reduce((first, end) => Math.min(first, end))),
+      ...sumChunkSizes(filterByState('thawed')),
+      until:
+        expiryTimes.length === 0
+          ? undefined
+          : new Date(expiryTimes.reduce((first, end) => Math.min(first, end))),
     },
   };
 }
@@ -242,7 +247,7 @@ function sumByClass(chunks: readonly Sized[]): Map<string, Amount> {
 
 const ZERO_AMOUNT: Amount = { objects: 0, bytes: 0 };
 
-export function totalAmount(chunks: Iterable<{ readonly size: number }>): Amount {
+export function sumChunkSizes(chunks: Iterable<{ readonly size: number }>): Amount {
   let objects = 0;
   let bytes = 0;
   for (const { size } of chunks) {
@@ -275,7 +280,9 @@ export function mergePlans(plans: readonly ThawPlan[], url: string): ThawPlan {
   for (const [storageClass, amount] of plans.flatMap((plan) => [...plan.hotClasses])) {
     hotClasses.set(storageClass, addAmounts([hotClasses.get(storageClass) ?? ZERO_AMOUNT, amount]));
   }
-  const ends = plans.flatMap(({ thawed }) => (thawed.until === undefined ? [] : [thawed.until.getTime()]));
+  const expiryTimes = plans.flatMap(({ thawed }) =>
+    thawed.until === undefined ? [] : [thawed.until.getTime()],
+  );
   return {
     url,
     made: new Date(Math.min(Date.now(), ...plans.map(({ made }) => made.getTime()))),
@@ -285,7 +292,7 @@ export function mergePlans(plans: readonly ThawPlan[], url: string): ThawPlan {
     thawing: addAmounts(plans.map(({ thawing }) => thawing)),
     thawed: {
       ...addAmounts(plans.map(({ thawed }) => thawed)),
-      until: ends.length === 0 ? undefined : new Date(Math.min(...ends)),
+      until: expiryTimes.length === 0 ? undefined : new Date(Math.min(...expiryTimes)),
     },
     cold: plans.flatMap(({ cold }) => cold),
     absent: plans.flatMap(({ absent }) => absent),

@@ -9,8 +9,14 @@ import {
 } from '@etcd-kloset/storage';
 import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { withSimulatedColdStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
-import { AWS_LIST, chunksToRequest, estimateThaw, defaultPriceList, parsePriceList } from './estimate.ts';
-import { chunksToRead, isThawComplete, planThaw, type ThawPlan } from './thaw-plan.ts';
+import {
+  AWS_LIST,
+  listChunksToRequest,
+  estimateThaw,
+  getDefaultPriceList,
+  parsePriceList,
+} from './estimate.ts';
+import { listChunksToRead, isThawComplete, planThaw, type ThawPlan } from './thaw-plan.ts';
 import { thaw, waitUntilThawed } from './thaw.ts';
 
 const HOUR = 3_600_000;
@@ -124,7 +130,7 @@ describe('retrieval from cold storage', () => {
     cold.states.set(names[3]!, { until: new Date(Date.now() + 19 * HOUR) });
     const found = await plan();
     // The chunk in DEEP_ARCHIVE takes up to 12 hours, a restore up to 6.
-    expect(chunksToRequest(found, 'standard').map(({ name }) => name)).toEqual(
+    expect(listChunksToRequest(found, 'standard').map(({ name }) => name)).toEqual(
       [names[2]!, names[4]!, names[5]!].sort(),
     );
     expect(await thaw(cold.storage, found, WISH)).toEqual({ asked: 2, underWay: 0, readable: 1 });
@@ -275,9 +281,9 @@ describe('retrieval from cold storage', () => {
 
 describe('a price list', () => {
   it('is built in only for AWS buckets', () => {
-    expect(defaultPriceList('s3://bucket/prefix?region=eu-central-1')).toBe(AWS_LIST);
-    expect(defaultPriceList('s3://bucket/prefix?endpoint=https://s3.example.com')).toBeUndefined();
-    expect(defaultPriceList('/srv/backups')).toBeUndefined();
+    expect(getDefaultPriceList('s3://bucket/prefix?region=eu-central-1')).toBe(AWS_LIST);
+    expect(getDefaultPriceList('s3://bucket/prefix?endpoint=https://s3.example.com')).toBeUndefined();
+    expect(getDefaultPriceList('/srv/backups')).toBeUndefined();
   });
 
   it('from the user is validated strictly', () => {
@@ -304,9 +310,9 @@ it('a retrieval requests the original chunk if it exists, and otherwise its repl
     await putMarker(test.cluster, 'replaced', lost!.digest, entry, new Date());
     const { storage } = withSimulatedColdStorage(test.storage, () => 'GLACIER');
     const cold = { ...test.cluster, store: { ...test.cluster.store, storage } };
-    expect([...(await chunksToRead(cold, id)).keys()]).toEqual([lost!.digest, left!.digest]);
+    expect([...(await listChunksToRead(cold, id)).keys()]).toEqual([lost!.digest, left!.digest]);
     await test.storage.delete(chunkName(test.cluster.id, lost!.digest));
-    expect([...(await chunksToRead(test.cluster, id)).keys()]).toEqual([left!.digest]);
+    expect([...(await listChunksToRead(test.cluster, id)).keys()]).toEqual([left!.digest]);
   } finally {
     await test.remove();
   }

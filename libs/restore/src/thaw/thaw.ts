@@ -2,8 +2,19 @@ import { setTimeout as sleepFor } from 'node:timers/promises';
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type ColdObjects, isStorageError, type Storage, type ThawParameters } from '@etcd-kloset/storage';
 import { preferAbortReason, SnapshotOperationError, type Progress } from '@etcd-kloset/snapshot-io';
-import { chunksToRequestAgain, chunksToRequest, chunksToSpeedUp, estimateThaw } from './estimate.ts';
-import { totalAmount, type ColdChunk, fetchChunkState, STATUS_REQUESTS, type ThawPlan } from './thaw-plan.ts';
+import {
+  listChunksToRequestAgain,
+  listChunksToRequest,
+  listChunksToSpeedUp,
+  estimateThaw,
+} from './estimate.ts';
+import {
+  sumChunkSizes,
+  type ColdChunk,
+  fetchChunkState,
+  STATUS_REQUESTS,
+  type ThawPlan,
+} from './thaw-plan.ts';
 
 /** The outcome of thaw requests, as numbers of chunks. */
 export interface AskedThaw {
@@ -17,7 +28,7 @@ export interface AskedThaw {
 interface ThawOptions {
   readonly signal?: AbortSignal | undefined;
   /**
-   * Set if the plan was requested before. Only the chunks that `chunksToRequestAgain` selects are then requested.
+   * Set if the plan was requested before. Only the chunks that `listChunksToRequestAgain` selects are then requested.
    */
   readonly again?: boolean | undefined;
   /** Called after each request. */
@@ -42,8 +53,8 @@ export async function thaw(
   if (cold === undefined) return { asked: 0, underWay: 0, readable: 0 };
   const chunks =
     options.again === true
-      ? chunksToRequestAgain(plan.cold)
-      : [...chunksToRequest(plan, parameters.tier), ...chunksToSpeedUp(plan, parameters.tier)];
+      ? listChunksToRequestAgain(plan.cold)
+      : [...listChunksToRequest(plan, parameters.tier), ...listChunksToSpeedUp(plan, parameters.tier)];
   return requestThaw(cold, chunks, parameters, options);
 }
 
@@ -124,36 +135,36 @@ export async function waitUntilThawed(
 ): Promise<void> {
   if (cold === undefined) return;
   const { signal, progress, firstPauseMs = 2000, longestPauseMs = 600_000 } = options;
-  const { objects, bytes: expected } = totalAmount(plan.cold);
+  const { objects, bytes: expectedBytes } = sumChunkSizes(plan.cold);
   let readyChunks: ColdChunk[] = plan.cold.filter(({ state }) => state === 'thawed');
   let waitingChunks: ColdChunk[] = plan.cold.filter(({ state }) => state !== 'thawed');
   const reportProgress = (): void => {
-    const readyAmount = totalAmount(readyChunks);
+    const readyAmount = sumChunkSizes(readyChunks);
     progress?.({
       stage: 'thaw',
       objects: readyAmount.objects,
       of: objects,
       bytes: readyAmount.bytes,
-      expected,
+      expected: expectedBytes,
     });
   };
   reportProgress();
   for (let pause = firstPauseMs; ; pause = Math.min(longestPauseMs, pause * 1.5)) {
-    if (await ignoringOutages(pollOnce)) return;
+    if (await runIgnoringOutages(pollOnce)) return;
     await pauseFor(pause, signal);
   }
 
   /** @returns whether all chunks are readable and will stay so */
   async function pollOnce(): Promise<boolean> {
-    const refreshed = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
+    const refreshedChunks = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
     await refreshChunkRetrievalStates(cold!, waitingChunks, signal, (now) => {
-      refreshed.set(now.name, now);
+      refreshedChunks.set(now.name, now);
       if (now.state !== 'thawed') return;
-      refreshed.delete(now.name);
+      refreshedChunks.delete(now.name);
       readyChunks.push(now);
       reportProgress();
-    }).finally(() => (waitingChunks = [...refreshed.values()]));
-    const expiringChunks = chunksToRequestAgain([...readyChunks, ...waitingChunks]);
+    }).finally(() => (waitingChunks = [...refreshedChunks.values()]));
+    const expiringChunks = listChunksToRequestAgain([...readyChunks, ...waitingChunks]);
     await requestThaw(cold!, expiringChunks, parameters, { signal });
     if (waitingChunks.length > 0) return false;
     // The expiring copies have been extended. Accept whatever expiry the server now reports, since nothing
@@ -174,7 +185,7 @@ export async function waitUntilThawed(
  * Ignores temporary storage errors. A short outage should not end a wait of hours, and the next poll tries
  * again.
  */
-async function ignoringOutages(round: () => Promise<boolean>): Promise<boolean> {
+async function runIgnoringOutages(round: () => Promise<boolean>): Promise<boolean> {
   try {
     return await round();
   } catch (error) {

@@ -108,9 +108,9 @@ export async function* translateUnpackingErrors<Part>(
       });
     }
     // The errors of yauzl and tar-stream have no code.
-    const isOurs =
+    const isDecompressionError =
       cause instanceof LzwError || (syscall === undefined && (code === '' || /^Z(STD)?_/.test(code)));
-    if (isOurs && !(cause instanceof TypeError)) {
+    if (isDecompressionError && !(cause instanceof TypeError)) {
       throw new PackedError(`its compressed or archived data is invalid (${message})`, {
         isCutOff: false,
         cause,

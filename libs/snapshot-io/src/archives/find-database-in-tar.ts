@@ -24,7 +24,7 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
   const entries = translateUnpackingErrors(extractor);
   const names: string[] = [];
 
-  async function nextDatabase(): Promise<{ header: Header; parts: Parts } | undefined> {
+  async function findNextDatabase(): Promise<{ header: Header; parts: Parts } | undefined> {
     for (let step = await entries.next(); step.done !== true; step = await entries.next()) {
       const { header } = step.value;
       const { head, parts } = await peekFirstBytes(
@@ -43,7 +43,7 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
     return undefined;
   }
 
-  const database = await nextDatabase();
+  const database = await findNextDatabase();
   if (database === undefined)
     throw new NotOneSnapshot(`none of the files in it is a database: ${formatNames(names)}`);
   const { name, mtime, size } = database.header;
@@ -53,9 +53,9 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
     size,
     async *parts() {
       yield* database.parts;
-      const second = await nextDatabase();
-      if (second !== undefined)
-        throw new NotOneSnapshot(`there are several databases in it: ${name}, ${second.header.name}`);
+      const secondDatabase = await findNextDatabase();
+      if (secondDatabase !== undefined)
+        throw new NotOneSnapshot(`there are several databases in it: ${name}, ${secondDatabase.header.name}`);
     },
   };
 }

@@ -44,7 +44,7 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
   }
   const [entry, ...extraEntries] = databaseEntries;
   if (entry === undefined || extraEntries.length > 0) {
-    const names = (entry === undefined ? entries : databaseEntries).map(entryName);
+    const names = (entry === undefined ? entries : databaseEntries).map(getEntryName);
     throw new NotOneSnapshot(
       entry === undefined
         ? `none of the files in it is a database: ${formatNames(names)}`
@@ -53,9 +53,13 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
   }
   for (const otherEntry of entries)
     if (otherEntry !== entry)
-      await otherFiles.add(entryName(otherEntry), otherEntry.uncompressedSize, readZipEntry(zip, otherEntry));
+      await otherFiles.add(
+        getEntryName(otherEntry),
+        otherEntry.uncompressedSize,
+        readZipEntry(zip, otherEntry),
+      );
   return {
-    name: entryName(entry),
+    name: getEntryName(entry),
     // A zip time without a zone is in the creator's local time, which is normally UTC on a server.
     kept: entry.getLastModDate({ timezone: 'UTC' }),
     size: entry.uncompressedSize,
@@ -66,7 +70,7 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
 async function listZipEntries(zip: ZipFile): Promise<Entry[]> {
   const entries: Entry[] = [];
   for await (const entry of zip.eachEntry()) {
-    if (entryName(entry).endsWith('/')) continue;
+    if (getEntryName(entry).endsWith('/')) continue;
     if (entries.length === MAX_ENTRIES)
       throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
     entries.push(entry);
@@ -77,7 +81,7 @@ async function listZipEntries(zip: ZipFile): Promise<Entry[]> {
 async function* readZipEntry(zip: ZipFile, entry: Entry): AsyncGenerator<Uint8Array, void, undefined> {
   const stream = await translateZipErrors(async () => {
     if (!entry.canDecodeFileData())
-      throw new Error(`${entryName(entry)} is encrypted or uses an unsupported compression method`);
+      throw new Error(`${getEntryName(entry)} is encrypted or uses an unsupported compression method`);
     return zip.openReadStreamPromise(entry);
   });
   let sum = 0;
@@ -87,7 +91,7 @@ async function* readZipEntry(zip: ZipFile, entry: Entry): AsyncGenerator<Uint8Ar
   }
   if (sum !== entry.crc32) {
     throw new PackedError(
-      `its compressed or archived data is invalid (${entryName(entry)} fails its CRC-32 check)`,
+      `its compressed or archived data is invalid (${getEntryName(entry)} fails its CRC-32 check)`,
       {
         isCutOff: false,
       },
@@ -114,6 +118,6 @@ async function translateZipErrors<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-function entryName({ fileNameRaw }: Entry): string {
+function getEntryName({ fileNameRaw }: Entry): string {
   return fileNameRaw.toString('utf8');
 }

@@ -22,8 +22,8 @@ export class LzwCutOff extends Error {}
 export async function* unpackLzw(packed: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, undefined> {
   const decoder = new LzwDecoder();
   for await (const bytes of packed) {
-    for (let from = 0; from < bytes.length && !decoder.hasEnded;) {
-      from = decoder.decodeBytes(bytes, from);
+    for (let offset = 0; offset < bytes.length && !decoder.hasEnded;) {
+      offset = decoder.decodeBytes(bytes, offset);
       if (decoder.isFull) yield decoder.flush();
     }
     if (decoder.hasEnded) break;
@@ -69,13 +69,13 @@ class LzwDecoder {
     const output = this.#output;
     let filledBytes = this.#filledBytes;
     let width = this.#width;
-    let next = this.#next;
-    let last = this.#last;
+    let nextCode = this.#next;
+    let lastCode = this.#last;
     let bits = this.#bits;
     let bitCount = this.#bitCount;
-    let at = from;
-    while (at < bytes.length && filledBytes <= PART_BYTES - LONGEST) {
-      bits |= bytes[at++]! << bitCount;
+    let offset = from;
+    while (offset < bytes.length && filledBytes <= PART_BYTES - LONGEST) {
+      bits |= bytes[offset++]! << bitCount;
       bitCount += 8;
       // A code is wider than a byte, so each byte completes at most one code.
       if (bitCount < width) continue;
@@ -84,8 +84,8 @@ class LzwDecoder {
       bitCount -= width;
       if (code === CLEAR) {
         width = FIRST_WIDTH;
-        next = END;
-        last = NONE;
+        nextCode = END;
+        lastCode = NONE;
         continue;
       }
       if (code === END) {
@@ -94,46 +94,46 @@ class LzwDecoder {
       }
       // Strings are written backwards. A code that is not yet in the table is the previous string plus its
       // first byte.
-      const isNew = code === next && last !== NONE;
+      const isNew = code === nextCode && lastCode !== NONE;
       // Once the table is full, its last code is an ordinary entry.
-      const highestKnownCode = next === LONGEST - 1 ? next : next - 1;
+      const highestKnownCode = nextCode === LONGEST - 1 ? nextCode : nextCode - 1;
       if (!isNew && code > highestKnownCode) throw new LzwError(`the code ${code} is not in the table`);
-      const length = isNew ? lengths[last]! + 1 : lengths[code]!;
-      let to = filledBytes + length;
+      const length = isNew ? lengths[lastCode]! + 1 : lengths[code]!;
+      let writeOffset = filledBytes + length;
       let string = code;
       if (isNew) {
-        to--;
-        string = last;
+        writeOffset--;
+        string = lastCode;
       }
       while (string >= LITERALS) {
-        output[--to] = suffix[string]!;
+        output[--writeOffset] = suffix[string]!;
         string = prefix[string]!;
       }
-      output[--to] = string;
+      output[--writeOffset] = string;
       filledBytes += length;
       if (isNew) output[filledBytes - 1] = string;
-      if (last !== NONE) {
-        prefix[next] = last;
-        suffix[next] = string;
-        lengths[next] = lengths[last]! + 1;
+      if (lastCode !== NONE) {
+        prefix[nextCode] = lastCode;
+        suffix[nextCode] = string;
+        lengths[nextCode] = lengths[lastCode]! + 1;
       }
-      last = code;
-      next++;
-      if (next === 1 << width) {
+      lastCode = code;
+      nextCode++;
+      if (nextCode === 1 << width) {
         if (width < LAST_WIDTH) width++;
         else {
           // The table is full and stays unchanged until the next clear code.
-          last = NONE;
-          next--;
+          lastCode = NONE;
+          nextCode--;
         }
       }
     }
     this.#filledBytes = filledBytes;
     this.#width = width;
-    this.#next = next;
-    this.#last = last;
+    this.#next = nextCode;
+    this.#last = lastCode;
     this.#bits = bits;
     this.#bitCount = bitCount;
-    return at;
+    return offset;
   }
 }

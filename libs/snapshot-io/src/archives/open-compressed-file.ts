@@ -66,7 +66,7 @@ export async function openPackedFile(
     const { regular, close } = source;
     const otherFiles = new ArchiveFiles(attached);
     const sharedFields = { file, modified: regular?.modified, others: otherFiles, close };
-    const { head, parts: raw } = await peekFirstBytes(source.parts, HEAD_BYTES);
+    const { head, parts: rawParts } = await peekFirstBytes(source.parts, HEAD_BYTES);
     if (head.length === 0) throw badFileError(`${file} is empty`);
     const packing = await detectPacking(head);
     if (packing === 'zip') {
@@ -80,10 +80,10 @@ export async function openPackedFile(
         parts: () => withImportErrors(file, parts()),
       };
     }
-    const decompressed = await peekFirstBytes(decompressParts(raw, packing), TAR_HEAD_BYTES);
-    if (decompressed.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
+    const decompressedStream = await peekFirstBytes(decompressParts(rawParts, packing), TAR_HEAD_BYTES);
+    if (decompressedStream.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
       const { findDatabaseInTar: findInTar } = await import('./find-database-in-tar.ts');
-      const { name, parts, ...entry } = await findInTar(decompressed.parts, otherFiles);
+      const { name, parts, ...entry } = await findInTar(decompressedStream.parts, otherFiles);
       return {
         ...sharedFields,
         ...entry,
@@ -97,7 +97,7 @@ export async function openPackedFile(
       packing,
       kept: packing === 'gzip' ? readGzipTime(head) : undefined,
       size: packing === 'none' ? regular?.size : undefined,
-      parts: () => withImportErrors(file, decompressed.parts),
+      parts: () => withImportErrors(file, decompressedStream.parts),
     };
   } catch (error) {
     await source.close();

@@ -37,7 +37,7 @@ export interface PresetPaths {
  * @param malformed receives the configuration files that are not valid YAML. The usual paths are assumed in their place.
  * @throws HostError when a configuration file cannot be read
  */
-export async function presetPaths(
+export async function listPresetPaths(
   preset: AttachPreset,
   host: HostFiles,
   malformed: HostError[],
@@ -101,7 +101,7 @@ async function findRancherPaths(
   malformed: HostError[],
 ): Promise<PresetPaths> {
   const { folder, config, apiServerReads } = await readServerSettings(host, program, malformed);
-  const { possible, ...paths } = rancherPaths(program, toAttachmentName(folder));
+  const { possible, ...paths } = listRancherPaths(program, toAttachmentName(folder));
   return {
     ...paths,
     possible: [...possible, toAttachmentName(config), `${toAttachmentName(config)}.d`],
@@ -109,7 +109,7 @@ async function findRancherPaths(
   };
 }
 
-function rancherPaths(
+function listRancherPaths(
   program: Distribution,
   dataDir = `var/lib/rancher/${program}`,
 ): Omit<PresetPaths, 'named'> {
@@ -167,12 +167,12 @@ async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
 export function isPresetLocation(name: string): boolean {
   // The data directory of k3s or RKE2 may be anywhere except under the system folders.
   const dataDir = /^(?!(?:etc|usr)\/)(.+)\/server\//.exec(name)?.[1];
-  const places = [
+  const presetLocations = [
     ...[KUBERNETES, KUBELET],
     ...(['k3s', 'rke2'] as const).flatMap((program) => {
-      const { essential, usual, possible } = rancherPaths(program, dataDir);
+      const { essential, usual, possible } = listRancherPaths(program, dataDir);
       return [`var/lib/rancher/${program}/server`, ...essential, ...usual, ...possible];
     }),
   ];
-  return places.some((place) => name === place || name.startsWith(`${place}/`));
+  return presetLocations.some((place) => name === place || name.startsWith(`${place}/`));
 }

@@ -29,10 +29,10 @@ export function requireWithinSizeLimit(
 ): void {
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
   if (bytes <= MAX_ATTACHED_BYTES) return;
-  const largest = [...files].sort((a, b) => b.size - a.size).slice(0, MAX_FILES_SHOWN);
+  const largestFiles = [...files].sort((a, b) => b.size - a.size).slice(0, MAX_FILES_SHOWN);
   throw badAttachmentError(
     `the attachments exceed the limit of ${MAX_ATTACHED_BYTES} bytes per snapshot; the largest: ` +
-      largest.map(({ name, size }) => `${name} (${size})`).join(', '),
+      largestFiles.map(({ name, size }) => `${name} (${size})`).join(', '),
     'Check the paths given with --attach. Attachments are for keys and configuration; back up large files separately.',
   );
 }

@@ -6,7 +6,7 @@ import {
   chunkName,
   clusterByName,
   createMasterBundle,
-  ownerRing,
+  createOwnerRing,
   encryptChunk,
   withDigest,
 } from '@etcd-kloset/kloset';
@@ -19,7 +19,7 @@ describe('createChunkOpener', () => {
   let folder: string;
   let storage: Storage;
   let threads: WorkerThreads;
-  const ring = ownerRing(createMasterBundle());
+  const ring = createOwnerRing(createMasterBundle());
   beforeEach(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'kloset-opener-'));
     storage = await openStorage(folder);
@@ -70,7 +70,7 @@ describe('createChunkOpener', () => {
   });
 });
 
-const ring = ownerRing(createMasterBundle());
+const ring = createOwnerRing(createMasterBundle());
 
 const key = { store: ring.store, cluster: ring.clusterIdOf('prod'), epoch: 1 };
 

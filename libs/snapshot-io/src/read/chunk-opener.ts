@@ -163,14 +163,14 @@ export class RowChunks<Opened, Decoded> {
   }
 
   async load(chunk: number): Promise<Decoded> {
-    const opening = this.#opening.get(chunk) ?? this.#openChunk(this.#chunks[chunk]!.digest);
-    const openedChunk = await opening;
-    const decoded = this.#decode(openedChunk);
+    const chunkPromise = this.#opening.get(chunk) ?? this.#openChunk(this.#chunks[chunk]!.digest);
+    const openedChunk = await chunkPromise;
+    const decodedChunk = this.#decode(openedChunk);
     this.#opening.delete(chunk);
     this.#openedChunks.set(chunk, openedChunk);
-    this.#decoded.set(chunk, decoded);
+    this.#decoded.set(chunk, decodedChunk);
     this.#openAhead();
-    return decoded;
+    return decodedChunk;
   }
 
   /** The caller must call this once for each row that it has consumed. */
@@ -194,10 +194,10 @@ export class RowChunks<Opened, Decoded> {
     while (this.#next < this.#order.length && !this.#isReadAheadFull()) {
       const chunk = this.#order[this.#next++]!;
       if (this.#decoded.has(chunk) || this.#rowsLeft[chunk] === 0) continue;
-      const opening = this.#openChunk(this.#chunks[chunk]!.digest);
+      const chunkPromise = this.#openChunk(this.#chunks[chunk]!.digest);
       // A failure is thrown later, when the chunk's first row is needed.
-      opening.catch(() => undefined);
-      this.#opening.set(chunk, opening);
+      chunkPromise.catch(() => undefined);
+      this.#opening.set(chunk, chunkPromise);
     }
   }
 }

@@ -24,10 +24,10 @@ export async function forEachKeyRow(
   take: KeyRowVisitor,
   signal?: AbortSignal,
 ): Promise<void> {
-  const byDigest = new Map(rowChunks.map((chunk) => [chunk.digest, chunk]));
+  const chunksByDigest = new Map(rowChunks.map((chunk) => [chunk.digest, chunk]));
   const chunks = new RowChunks(
     rowChunks,
-    (digest) => readKeySection(cluster, byDigest.get(digest)!, signal),
+    (digest) => readKeySection(cluster, chunksByDigest.get(digest)!, signal),
     (index) => decodeRowsPayload(index, undefined),
     undefined,
     decodedChunks,

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { emptyFields, type KeyValueFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
+import { createEmptyFields, type KeyValueFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 import { listKeyRoots } from '@etcd-kloset/kubernetes/resources';
 
 /**
@@ -17,7 +17,7 @@ export function isKubernetesSnapshot({ kubernetes }: Pick<SnapshotSummary, 'kube
 }
 
 /** The prefixes of the Kubernetes keys in a snapshot, each with a slash at both ends. */
-export function kubernetesKeyPrefixes({
+export function listKubernetesKeyPrefixes({
   kubernetes,
 }: Pick<SnapshotSummary, 'kubernetes'>): readonly string[] {
   return kubernetes?.prefixes?.map((prefix) => (prefix === '/' ? '/' : `${prefix}/`)) ?? KNOWN_PREFIXES;
@@ -61,7 +61,7 @@ interface Prefix {
 export class KubernetesRows {
   /** Indexed by the number that `classify` returns. */
   readonly classes: RowClass[] = [{ prefix: undefined, knownPrefixes: Infinity }];
-  readonly #fields = emptyFields();
+  readonly #fields = createEmptyFields();
   readonly #encryptions = new Map<string, number>();
   #prefixes: readonly Prefix[] = [];
   #undecided = FOREIGN;
@@ -84,7 +84,10 @@ export class KubernetesRows {
     if (matchedPrefix === undefined) return this.#undecided;
     if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return matchedPrefix.plainClass;
     const path = { start: keyStart + matchedPrefix.bytes.length, end: keyEnd };
-    return this.#encryptedRowClass(matchedPrefix.text, parseEncryptionPrefix(bytes, path, valueSpan(fields)));
+    return this.#encryptedRowClass(
+      matchedPrefix.text,
+      parseEncryptionPrefix(bytes, path, getValueSpan(fields)),
+    );
   }
 
   /**
@@ -104,7 +107,7 @@ export class KubernetesRows {
 
   #discoverPrefix(bytes: Uint8Array, key: Span, fields: KeyValueFields): Prefix | undefined {
     if (this.#prefixes.length >= MAX_PREFIXES) return undefined;
-    const text = inferApiServerPrefix(bytes, key, valueSpan(fields));
+    const text = inferApiServerPrefix(bytes, key, getValueSpan(fields));
     return text === undefined ? undefined : this.#registerPrefix(text);
   }
 
@@ -121,21 +124,21 @@ export class KubernetesRows {
   }
 
   #encryptedRowClass(prefix: string, encryptedValues: EncryptedValues): number {
-    const knownClass = this.#encryptions.get(encryptionClassKey(prefix, encryptedValues));
+    const knownClass = this.#encryptions.get(buildEncryptionClassKey(prefix, encryptedValues));
     if (knownClass !== undefined) return knownClass;
     const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? encryptedValues : OTHER_CLASS;
-    const name = encryptionClassKey(prefix, encryption);
+    const name = buildEncryptionClassKey(prefix, encryption);
     const number = this.#encryptions.get(name) ?? this.classes.push({ prefix, encryption }) - 1;
     this.#encryptions.set(name, number);
     return number;
   }
 }
 
-function valueSpan({ valueStart, valueEnd }: KeyValueFields): Span {
+function getValueSpan({ valueStart, valueEnd }: KeyValueFields): Span {
   return { start: valueStart, end: valueEnd };
 }
 
-function encryptionClassKey(prefix: string, { provider, key, resource }: EncryptedValues): string {
+function buildEncryptionClassKey(prefix: string, { provider, key, resource }: EncryptedValues): string {
   return JSON.stringify([prefix, provider, key, resource]);
 }
 
@@ -173,17 +176,17 @@ const ENCRYPTED_WHOLE = /^k8s:enc:[\w.-]+:v\d+:[\w./-]+:/;
  * @returns the prefix with a slash at both ends
  */
 export function inferApiServerPrefix(bytes: Uint8Array, key: Span, value: Span): string | undefined {
-  const places = expectedKeyPaths(bytes, value);
-  if (places === undefined) return undefined;
+  const keyPaths = findExpectedKeyPaths(bytes, value);
+  if (keyPaths === undefined) return undefined;
   const parts = toLatin1(bytes, key.start, key.end).split('/');
-  const last = parts.length - 1 - places.partsBelow;
+  const lastIndex = parts.length - 1 - keyPaths.partsBelow;
   const isKnownResourceSegment = (part: string, i: number): boolean =>
-    i <= last && places.names.includes(part);
+    i <= lastIndex && keyPaths.names.includes(part);
   // Prefer to treat the first component as the prefix, even if it is named like a resource. Otherwise the
   // prefix is "/".
-  const at = parts.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));
-  if (at < 0) return isKnownResourceSegment(parts[1] ?? '', 1) ? '/' : undefined;
-  const prefix = `${parts.slice(0, at).join('/')}/`;
+  const resourceIndex = parts.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));
+  if (resourceIndex < 0) return isKnownResourceSegment(parts[1] ?? '', 1) ? '/' : undefined;
+  const prefix = `${parts.slice(0, resourceIndex).join('/')}/`;
   return prefix.length > MAX_PREFIX_BYTES ? undefined : prefix;
 }
 
@@ -196,17 +199,17 @@ const VALUE_TAG = 0x2a;
  * @param keyEnd the offset of the row's fields that follow the key
  */
 function mayBeKubernetesValue(bytes: Uint8Array, keyEnd: number, end: number): boolean {
-  let at = keyEnd;
+  let offset = keyEnd;
   // Skip the numeric fields, each a tag and a varint. The last varint skipped is the length of the value.
-  for (let tag = 0; tag !== VALUE_TAG; at++) {
-    if (at >= end) return false;
-    tag = bytes[at++]!;
-    while (bytes[at]! >= 0x80) at++;
+  for (let tag = 0; tag !== VALUE_TAG; offset++) {
+    if (offset >= end) return false;
+    tag = bytes[offset++]!;
+    while (bytes[offset]! >= 0x80) offset++;
   }
-  const second = bytes[at + 1];
-  return bytes[at] === PROTOBUF[0]
-    ? second === PROTOBUF[1]
-    : second === JSON_OBJECT[1] && bytes[at + 2] === JSON_OBJECT[2];
+  const secondByte = bytes[offset + 1];
+  return bytes[offset] === PROTOBUF[0]
+    ? secondByte === PROTOBUF[1]
+    : secondByte === JSON_OBJECT[1] && bytes[offset + 2] === JSON_OBJECT[2];
 }
 
 interface ExpectedKeyPaths {
@@ -215,7 +218,7 @@ interface ExpectedKeyPaths {
   readonly partsBelow: number;
 }
 
-function expectedKeyPaths(bytes: Uint8Array, { start, end }: Span): ExpectedKeyPaths | undefined {
+function findExpectedKeyPaths(bytes: Uint8Array, { start, end }: Span): ExpectedKeyPaths | undefined {
   const readValueHead = (): string => toLatin1(bytes, start, Math.min(end, start + HEAD_BYTES));
   if (startsWith(bytes, start, end, PROTOBUF)) {
     const [, apiVersion, kind] = TYPE_META.exec(readValueHead()) ?? [];

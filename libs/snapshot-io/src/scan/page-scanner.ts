@@ -79,31 +79,31 @@ export class PageScanner {
     const size = this.#pageSize;
     // Where the open leaf starts in `bytes`. It is 0 if the leaf began in an earlier call.
     let openAt = 0;
-    for (let at = 0; at + size <= bytes.length; at += size) {
-      const id = (position + at) / size;
-      const header = readPageHeader(bytes, at);
+    for (let byteOffset = 0; byteOffset + size <= bytes.length; byteOffset += size) {
+      const id = (position + byteOffset) / size;
+      const header = readPageHeader(bytes, byteOffset);
       const isTreePage = header.id === id && (header.flags === LEAF_PAGE || header.flags === BRANCH_PAGE);
       if (this.#openPage !== undefined && !isTreePage) {
-        if (--this.#openPage.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, at + size);
+        if (--this.#openPage.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, byteOffset + size);
         continue;
       }
       // A valid page header inside the open leaf's overflow means that the leaf was freed and its pages
       // reused.
       this.#openPage = undefined;
-      const page = bytes.subarray(at, at + size);
+      const page = bytes.subarray(byteOffset, byteOffset + size);
       const mayBeLong = (1 + header.overflow) * size <= MAX_LEAF_BYTES;
       if (!isTreePage || header.flags !== LEAF_PAGE || header.count === 0 || !mayBeLong) {
-        this.sums.add(page, position + at);
-      } else if (header.overflow === 0) this.#digestPage(page, id, 0, position + at);
+        this.sums.add(page, position + byteOffset);
+      } else if (header.overflow === 0) this.#digestPage(page, id, 0, position + byteOffset);
       else {
         this.#openPage = {
           id,
           pagesLeft: header.overflow,
           overflow: header.overflow,
-          start: position + at,
+          start: position + byteOffset,
           parts: [],
         };
-        openAt = at;
+        openAt = byteOffset;
       }
     }
     this.#openPage?.parts.push(Buffer.from(bytes.subarray(openAt)));
@@ -146,14 +146,14 @@ export class PageScanner {
 
   #recordLeaf(id: number, firstRow: number, rows: number, overflow: number): void {
     if (id >= this.#firstRow.length) {
-      const grow = (oldArray: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
+      const growArray = (oldArray: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
         const grownArray = new Uint32Array(Math.max(id + 1, oldArray.length * 2));
         grownArray.set(oldArray);
         return grownArray;
       };
-      this.#firstRow = grow(this.#firstRow);
-      this.#rows = grow(this.#rows);
-      this.#overflow = grow(this.#overflow);
+      this.#firstRow = growArray(this.#firstRow);
+      this.#rows = growArray(this.#rows);
+      this.#overflow = growArray(this.#overflow);
     }
     this.#firstRow[id] = firstRow + 1;
     this.#rows[id] = rows;
@@ -223,17 +223,17 @@ export class RowDigester {
       const tombstone = valueStart - start === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
       const { batch, index } = log.append();
       const { f64, u32 } = batch;
-      const f = index * ROW_F64;
-      const u = index * ROW_U32;
-      f64[f + MAIN] = readMainRevision(bytes, start);
-      f64[f + LOCATION] = position + start;
-      u32[u + SUB] = readSubRevision(bytes, start);
-      u32[u + LENGTH] = end - start;
-      u32[u + CRC] = crc32c(bytes.subarray(start, end));
-      u32[u + KEY_LOW] = hash.low;
-      u32[u + KEY_HIGH] = hash.high;
-      u32[u + FLAGS] = tombstone | (this.#classify(bytes, valueStart, end) << FLAG_BITS);
-      this.#hashRow(bytes, start, end, batch.bytes, (u + HASH) * 4);
+      const f64Offset = index * ROW_F64;
+      const u32Offset = index * ROW_U32;
+      f64[f64Offset + MAIN] = readMainRevision(bytes, start);
+      f64[f64Offset + LOCATION] = position + start;
+      u32[u32Offset + SUB] = readSubRevision(bytes, start);
+      u32[u32Offset + LENGTH] = end - start;
+      u32[u32Offset + CRC] = crc32c(bytes.subarray(start, end));
+      u32[u32Offset + KEY_LOW] = hash.low;
+      u32[u32Offset + KEY_HIGH] = hash.high;
+      u32[u32Offset + FLAGS] = tombstone | (this.#classify(bytes, valueStart, end) << FLAG_BITS);
+      this.#hashRow(bytes, start, end, batch.bytes, (u32Offset + HASH) * 4);
     }
   }
 
@@ -266,8 +266,8 @@ class StreamSums {
       grownArray.set(this.#sums);
       this.#sums = grownArray;
     }
-    for (let at = 0; at + UNIT <= pages.length; at += UNIT)
-      this.#sums[(position + at) / UNIT] = crc32c(pages.subarray(at, at + UNIT));
+    for (let byteOffset = 0; byteOffset + UNIT <= pages.length; byteOffset += UNIT)
+      this.#sums[(position + byteOffset) / UNIT] = crc32c(pages.subarray(byteOffset, byteOffset + UNIT));
   }
 
   /** Wraps a source so that a read throws `backup.spool-failed` if a recorded page has changed. */
@@ -276,9 +276,10 @@ class StreamSums {
       size: source.size,
       read: (position, length) => {
         const bytes = source.read(position, length);
-        for (let at = 0; at + UNIT <= length; at += UNIT) {
-          const sum = this.#sums[(position + at) / UNIT] ?? NONE;
-          if (sum !== NONE && crc32c(bytes.subarray(at, at + UNIT)) !== sum) throw corruptSpoolError();
+        for (let byteOffset = 0; byteOffset + UNIT <= length; byteOffset += UNIT) {
+          const sum = this.#sums[(position + byteOffset) / UNIT] ?? NONE;
+          if (sum !== NONE && crc32c(bytes.subarray(byteOffset, byteOffset + UNIT)) !== sum)
+            throw corruptSpoolError();
         }
         return bytes;
       },

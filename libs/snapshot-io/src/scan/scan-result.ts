@@ -92,14 +92,14 @@ export class TrailerAwareHash {
   #tail = Buffer.alloc(0);
 
   push(bytes: Uint8Array): void {
-    const keep = Math.min(TRAILER_BYTES, bytes.length + this.#tail.length);
-    if (bytes.length >= keep) {
-      this.#digest.update(this.#tail).update(bytes.subarray(0, bytes.length - keep));
-      this.#tail = Buffer.from(bytes.subarray(bytes.length - keep));
+    const tailLength = Math.min(TRAILER_BYTES, bytes.length + this.#tail.length);
+    if (bytes.length >= tailLength) {
+      this.#digest.update(this.#tail).update(bytes.subarray(0, bytes.length - tailLength));
+      this.#tail = Buffer.from(bytes.subarray(bytes.length - tailLength));
     } else {
       const joinedBytes = Buffer.concat([this.#tail, bytes]);
-      this.#digest.update(joinedBytes.subarray(0, joinedBytes.length - keep));
-      this.#tail = joinedBytes.subarray(joinedBytes.length - keep);
+      this.#digest.update(joinedBytes.subarray(0, joinedBytes.length - tailLength));
+      this.#tail = joinedBytes.subarray(joinedBytes.length - tailLength);
     }
   }
 

@@ -138,18 +138,18 @@ function analyzeDatabaseTree(
  * can be asked for their hashes before they compact that revision.
  */
 function readFileRevision(file: BoltFile): number {
-  let last = 0;
-  let compacted = 0;
+  let lastRevision = 0;
+  let compactedRevision = 0;
   for (const bucket of file.buckets()) {
     const name = Buffer.from(bucket.name).toString('latin1');
     if (name === KEY_BUCKET) {
       const key = bucket.lastKey();
-      if (key !== undefined && isRevisionKey(key, 0, key.length)) last = readMainRevision(key, 0);
+      if (key !== undefined && isRevisionKey(key, 0, key.length)) lastRevision = readMainRevision(key, 0);
     } else if (name === META_BUCKET) {
-      compacted = readCompactRevision(readSmallBucket(bucket, MAX_OTHER_BYTES));
+      compactedRevision = readCompactRevision(readSmallBucket(bucket, MAX_OTHER_BYTES));
     }
   }
-  return Math.max(last, compacted);
+  return Math.max(lastRevision, compactedRevision);
 }
 
 function decodeBuckets(
@@ -212,19 +212,19 @@ function collectLeafRowRuns(
   log: RowLog,
   runs: RowRuns,
 ): void {
-  const ends = new Uint8Array(2 * ROW_BYTES);
-  const batch = createRowBatch(ends.buffer, 0, 2);
+  const boundaryRows = new Uint8Array(2 * ROW_BYTES);
+  const batch = createRowBatch(boundaryRows.buffer, 0, 2);
   const keys = new Uint8Array(2 * TOMBSTONE_KEY_SIZE);
   for (const leaf of bucket.leaves((id) => scanner.findRecordedLeaf(id)?.overflow)) {
     if (leaf.page === undefined) {
       const recordedLeaf = scanner.findRecordedLeaf(leaf.id)!;
       if (leaf.lowerBound !== undefined || leaf.upperBound !== undefined) {
-        log.readInto(recordedLeaf.firstRow, 1, ends, 0);
-        log.readInto(recordedLeaf.firstRow + recordedLeaf.rows - 1, 1, ends, ROW_BYTES);
-        const first = encodeRevisionKey(batch, 0, keys);
+        log.readInto(recordedLeaf.firstRow, 1, boundaryRows, 0);
+        log.readInto(recordedLeaf.firstRow + recordedLeaf.rows - 1, 1, boundaryRows, ROW_BYTES);
+        const firstKey = encodeRevisionKey(batch, 0, keys);
         requireKeysWithinBounds(
           leaf.id,
-          first,
+          firstKey,
           encodeRevisionKey(batch, 1, keys),
           leaf.lowerBound,
           leaf.upperBound,
@@ -245,10 +245,16 @@ function collectLeafRowRuns(
 
 /** Writes the revision key of row `i` to slot `i` of `keys`, and returns it. */
 function encodeRevisionKey({ f64, u32 }: RowBatch, i: number, keys: Uint8Array): Uint8Array {
-  const at = i * TOMBSTONE_KEY_SIZE;
+  const keyOffset = i * TOMBSTONE_KEY_SIZE;
   const tombstone = (u32[i * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) !== 0;
-  const size = writeRevisionKey(keys, at, f64[i * ROW_F64 + MAIN]!, u32[i * ROW_U32 + SUB]!, tombstone);
-  return keys.subarray(at, at + size);
+  const size = writeRevisionKey(
+    keys,
+    keyOffset,
+    f64[i * ROW_F64 + MAIN]!,
+    u32[i * ROW_U32 + SUB]!,
+    tombstone,
+  );
+  return keys.subarray(keyOffset, keyOffset + size);
 }
 
 interface Tally {
@@ -269,13 +275,13 @@ function tallyRows(runs: RowRuns, digester: RowDigester): Tally {
   const classes = new Uint32Array(digester.kubernetes.classes.length);
   for (const { f64, u32, count } of runs.batches()) {
     for (let i = 0; i < count; i++) {
-      const main = f64[i * ROW_F64 + MAIN]!;
-      const sub = u32[i * ROW_U32 + SUB]!;
-      if (main < lastMain || (main === lastMain && sub <= lastSub)) {
-        throw new NotDecodable(`the rows of the bucket "key" do not ascend at revision ${main}`);
+      const mainRevision = f64[i * ROW_F64 + MAIN]!;
+      const subRevision = u32[i * ROW_U32 + SUB]!;
+      if (mainRevision < lastMain || (mainRevision === lastMain && subRevision <= lastSub)) {
+        throw new NotDecodable(`the rows of the bucket "key" do not ascend at revision ${mainRevision}`);
       }
-      lastMain = main;
-      lastSub = sub;
+      lastMain = mainRevision;
+      lastSub = subRevision;
       bytes += u32[i * ROW_U32 + LENGTH]!;
       classes[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
     }

@@ -29,11 +29,14 @@ export function summarizeKubernetesData(
 ): KubernetesFindings | undefined {
   const { kubernetes } = digester;
   const isDecided = counts.every((count, number) => count === 0 || !kubernetes.needsReclassification(number));
-  const final = isDecided ? counts : reclassifyRows(counts, rows, digester, source);
+  const finalCounts = isDecided ? counts : reclassifyRows(counts, rows, digester, source);
   let keys = 0;
   const prefixes = new Set<string>();
-  const byKey = new Map<string, { provider: string; key: string; resources: string[]; values: number }>();
-  for (const [number, count] of final.entries()) {
+  const usageByKey = new Map<
+    string,
+    { provider: string; key: string; resources: string[]; values: number }
+  >();
+  for (const [number, count] of finalCounts.entries()) {
     const rowClass = kubernetes.classes[number]!;
     if (rowClass.prefix === undefined || count === 0) continue;
     keys += count;
@@ -41,13 +44,13 @@ export function summarizeKubernetesData(
     if (rowClass.encryption === undefined) continue;
     const { provider, key, resource } = rowClass.encryption;
     const id = JSON.stringify([provider, key]);
-    const entry = byKey.get(id) ?? { provider, key, resources: [], values: 0 };
-    byKey.set(id, entry);
+    const entry = usageByKey.get(id) ?? { provider, key, resources: [], values: 0 };
+    usageByKey.set(id, entry);
     entry.values += count;
     if (!entry.resources.includes(resource)) entry.resources.push(resource);
   }
   if (keys === 0) return undefined;
-  return { keys, prefixes: [...prefixes].sort(), encrypted: [...byKey.values()] };
+  return { keys, prefixes: [...prefixes].sort(), encrypted: [...usageByKey.values()] };
 }
 
 /**
@@ -62,18 +65,18 @@ function reclassifyRows(
   source: ByteSource,
 ): readonly number[] {
   const { kubernetes } = digester;
-  const final = Array.from(counts);
+  const finalCounts = Array.from(counts);
   for (const { f64, u32, count } of rows.batches()) {
     for (let i = 0; i < count; i++) {
       const flags = u32[i * ROW_U32 + FLAGS]!;
-      const before = flags >>> FLAG_BITS;
-      if (!kubernetes.needsReclassification(before)) continue;
+      const previousClass = flags >>> FLAG_BITS;
+      if (!kubernetes.needsReclassification(previousClass)) continue;
       const row = source.read(f64[i * ROW_F64 + LOCATION]!, u32[i * ROW_U32 + LENGTH]!);
       if (crc32c(row) !== u32[i * ROW_U32 + CRC]!) throw corruptSpoolError();
       const now = digester.reclassify(row, (flags & FLAG_TOMBSTONE) !== 0);
-      final[before]!--;
-      final[now] = (final[now] ?? 0) + 1;
+      finalCounts[previousClass]!--;
+      finalCounts[now] = (finalCounts[now] ?? 0) + 1;
     }
   }
-  return final;
+  return finalCounts;
 }

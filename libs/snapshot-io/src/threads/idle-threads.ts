@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { workerUrl } from '../worker-url.ts';
+import { getWorkerUrl } from '../worker-url.ts';
 import { type FromThread, type ToThread } from './thread-messages.ts';
 
 /**
@@ -36,9 +36,9 @@ const idleThreads: IdleThread[] = [];
  * backup.
  */
 export function acquireThread(kind: ThreadKind): Worker {
-  const at = idleThreads.findIndex((each) => each.kind === kind);
-  if (at >= 0) return removeFromIdle(idleThreads[at]!);
-  return new Worker(workerUrl('worker-thread'), {
+  const threadIndex = idleThreads.findIndex((each) => each.kind === kind);
+  if (threadIndex >= 0) return removeFromIdle(idleThreads[threadIndex]!);
+  return new Worker(getWorkerUrl('worker-thread'), {
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB, maxOldGenerationSizeMb: HEAP_MB[kind] },
   });
 }

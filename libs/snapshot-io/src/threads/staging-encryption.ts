@@ -13,7 +13,7 @@ const INFO = 'etcd-kloset staging v1';
  * @param epoch the key epoch of the worker that read the cluster. Default: the current one
  * @throws KlosetStoreError `key.epoch`, `key.wrong-cluster`
  */
-export function stagingKey(ring: KeyRing, cluster: string, epoch: number = ring.epoch): Uint8Array {
+export function deriveStagingKey(ring: KeyRing, cluster: string, epoch: number = ring.epoch): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', ring.metadataKey(cluster, epoch), '', INFO, KEY_BYTES));
 }
 
@@ -30,7 +30,7 @@ export interface StagingPlace {
  * The associated data that binds staged bytes to their slot, so that they cannot be decrypted in another
  * slot.
  */
-export function stagingAad({ backup, attempt, sequence, kind }: StagingPlace): Uint8Array {
+export function buildStagingAad({ backup, attempt, sequence, kind }: StagingPlace): Uint8Array {
   return Buffer.from(JSON.stringify([backup, attempt, sequence, kind]));
 }
 
@@ -52,8 +52,8 @@ const SLICE_BYTES = 1024 * 1024;
  *  …  ciphertext
  * 16  tag
  * ```
- * @param key from `stagingKey`
- * @param aad from `stagingAad`
+ * @param key from `deriveStagingKey`
+ * @param aad from `buildStagingAad`
  * @param parts the plaintext, in order
  * @returns bytes in their own transferable buffer
  */
@@ -68,16 +68,16 @@ export function encryptStaged(
   const ciphertext = new Uint8Array(parts.reduce((sum, { length }) => sum + length, STAGED_OVERHEAD));
   ciphertext[0] = VERSION;
   ciphertext.set(nonce, 1);
-  let at = HEAD_BYTES;
+  let offset = HEAD_BYTES;
   for (const part of parts) {
-    for (let from = 0; from < part.length; from += SLICE_BYTES) {
-      const slice = cipher.update(part.subarray(from, from + SLICE_BYTES));
-      ciphertext.set(slice, at);
-      at += slice.length;
+    for (let sourceOffset = 0; sourceOffset < part.length; sourceOffset += SLICE_BYTES) {
+      const slice = cipher.update(part.subarray(sourceOffset, sourceOffset + SLICE_BYTES));
+      ciphertext.set(slice, offset);
+      offset += slice.length;
     }
   }
   cipher.final();
-  ciphertext.set(cipher.getAuthTag(), at);
+  ciphertext.set(cipher.getAuthTag(), offset);
   return ciphertext;
 }
 
@@ -101,8 +101,11 @@ export function decryptStaged(
   decipher.setAAD(aad);
   decipher.setAuthTag(ciphertext.subarray(end));
   const plaintext = allocate(end - HEAD_BYTES);
-  for (let at = HEAD_BYTES; at < end; at += SLICE_BYTES) {
-    plaintext.set(decipher.update(ciphertext.subarray(at, Math.min(end, at + SLICE_BYTES))), at - HEAD_BYTES);
+  for (let offset = HEAD_BYTES; offset < end; offset += SLICE_BYTES) {
+    plaintext.set(
+      decipher.update(ciphertext.subarray(offset, Math.min(end, offset + SLICE_BYTES))),
+      offset - HEAD_BYTES,
+    );
   }
   try {
     decipher.final();

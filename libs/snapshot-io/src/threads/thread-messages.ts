@@ -92,9 +92,9 @@ export type ChunkJob = (RowsJob | BlocksJob) & { readonly target: EncryptionTarg
 export interface PackJob {
   readonly kind: 'pack';
   readonly chunk: ChunkJob;
-  /** From `stagingKey`. */
+  /** From `deriveStagingKey`. */
   readonly key: Uint8Array;
-  /** From `stagingAad`. */
+  /** From `buildStagingAad`. */
   readonly aad: Uint8Array;
 }
 

@@ -6,7 +6,7 @@ import {
   decodeBlocksPayload,
   decodeRowsPayload,
   KlosetStoreError,
-  ownerRing,
+  createOwnerRing,
 } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow, type Row } from '../testing/etcd-file.ts';
@@ -14,7 +14,7 @@ import { ScratchFolder } from '../testing/scanned-file.ts';
 import { WorkerThreads } from './worker-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenJob } from './thread-messages.ts';
 
-const ring = ownerRing(createMasterBundle());
+const ring = createOwnerRing(createMasterBundle());
 const cluster = ring.clusterIdOf('prod');
 const target = { publicKey: ring.dataPublicKey(1), store: ring.store, cluster, epoch: 1 };
 const rows: Row[] = Array.from({ length: 20 }, (_, i) =>

@@ -118,7 +118,10 @@ export class WorkerThreads {
    * `staging.does-not-open`
    */
   async encryptPackedChunk(job: Omit<EncryptPackedJob, 'kind'>): Promise<MadeChunk> {
-    return (await this.#submit({ kind: 'encrypt-packed', ...job }, transferList(job.bytes))) as MadeChunk;
+    return (await this.#submit(
+      { kind: 'encrypt-packed', ...job },
+      buildTransferList(job.bytes),
+    )) as MadeChunk;
   }
 
   /** The error that ended a thread or closed the pool. Once it is set, the caller needs a new pool. */
@@ -132,14 +135,17 @@ export class WorkerThreads {
    * @throws KlosetStoreError `object.rotten`, `object.malformed`, `seal.does-not-open`, `key.epoch`
    */
   async openChunk(job: OpenJob): Promise<OpenedChunk> {
-    return (await this.#submit(job, transferList(job.bytes))) as OpenedChunk;
+    return (await this.#submit(job, buildTransferList(job.bytes))) as OpenedChunk;
   }
 
   /**
    * Hashes the keys in a chunk of rows, and takes ownership of its bytes. @throws the errors of `openChunk`
    */
   async hashKeys(job: Omit<KeyHashesJob, 'kind'>): Promise<KeyHashes> {
-    return (await this.#submit({ kind: 'key-hashes', ...job }, transferList(job.chunk.bytes))) as KeyHashes;
+    return (await this.#submit(
+      { kind: 'key-hashes', ...job },
+      buildTransferList(job.chunk.bytes),
+    )) as KeyHashes;
   }
 
   /** Starts hashing a stream in the background. One thread hashes all its parts, in order. */
@@ -160,13 +166,13 @@ export class WorkerThreads {
 
   /** Terminates the threads that have unfinished work. Idle threads are kept for reuse by the next pool. */
   async close(): Promise<void> {
-    const isWhole = this.#failure === undefined;
+    const isHealthy = this.#failure === undefined;
     this.#failure ??= new Error('the threads were closed');
     await Promise.all(
       this.#threads
         .splice(0)
         .map(({ worker, kind, jobs, scans }) =>
-          isWhole && jobs === 0 && !scans ? releaseThread(worker, kind) : worker.terminate(),
+          isHealthy && jobs === 0 && !scans ? releaseThread(worker, kind) : worker.terminate(),
         ),
     );
   }
@@ -200,8 +206,11 @@ export class WorkerThreads {
   }
 
   #pickThread(): Thread | undefined {
-    const [first, ...otherThreads] = this.#threads;
-    const idlestThread = otherThreads.reduce((a, b) => (a !== undefined && b.jobs >= a.jobs ? a : b), first);
+    const [firstThread, ...otherThreads] = this.#threads;
+    const idlestThread = otherThreads.reduce(
+      (a, b) => (a !== undefined && b.jobs >= a.jobs ? a : b),
+      firstThread,
+    );
     if (idlestThread !== undefined && idlestThread.jobs < this.#jobsPerThread) return idlestThread;
     if (this.#threads.length < this.most) return this.#startThread('chunks');
     return idlestThread !== undefined && idlestThread.jobs < JOBS_PER_THREAD ? idlestThread : undefined;
@@ -215,7 +224,7 @@ export class WorkerThreads {
     const worker = acquireThread(kind);
     const thread: Thread = { kind, worker, scans: false, jobs: 0 };
     this.#threads.push(thread);
-    const fail = (error: Error): void => {
+    const failPendingJobs = (error: Error): void => {
       const failure = (this.#failure ??= error);
       for (const { reject } of this.#pendingJobs.values()) reject(failure);
       this.#pendingJobs.clear();
@@ -226,12 +235,12 @@ export class WorkerThreads {
       if (message.kind === 'scanned') thread.scans = false;
       if (message.kind === 'done') this.#takePendingJob(message.id)?.resolve(message.result);
       else if (message.kind !== 'failed') onMessage(message);
-      else if (message.id === undefined) fail(deserializeError(message.error));
+      else if (message.id === undefined) failPendingJobs(deserializeError(message.error));
       else this.#takePendingJob(message.id)?.reject(deserializeError(message.error));
     });
-    worker.on('error', fail);
+    worker.on('error', failPendingJobs);
     worker.on('exit', () => {
-      fail(new Error('a worker thread ended early'));
+      failPendingJobs(new Error('a worker thread ended early'));
     });
     return thread;
   }
@@ -247,6 +256,6 @@ export class WorkerThreads {
  * Returns the transfer list for bytes: their buffer if they fill all of it, or else nothing, so that they are
  * copied.
  */
-function transferList({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
+function buildTransferList({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
   return buffer instanceof ArrayBuffer && buffer.byteLength === byteLength ? [buffer] : [];
 }

@@ -1,5 +1,5 @@
 import { openStorage } from '../open-storage.ts';
-import { canonicalUrl, parseAzblobAddress } from './azblob-address.ts';
+import { buildCanonicalUrl, parseAzblobAddress } from './azblob-address.ts';
 
 describe('an Azure Blob Storage address', () => {
   it('is parsed into container, prefix, account and upload options', () => {
@@ -15,7 +15,7 @@ describe('an Azure Blob Storage address', () => {
       chunkClass: 'Archive',
       lock: { mode: 'compliance', days: 30 },
     });
-    expect(canonicalUrl(address)).toBe(
+    expect(buildCanonicalUrl(address)).toBe(
       'azblob://etcd-backups/prod/eu?account=backups&chunk-class=Archive&lock=compliance:30d',
     );
   });

@@ -1,9 +1,9 @@
 import {
-  canonicalAddress,
+  buildCanonicalAddress,
   hasDotSegment,
   parseLockTerms,
   readParameters,
-  addressErrorFactory,
+  createAddressErrorFactory,
 } from '../addresses.ts';
 import { type LockTerms } from '../storage.ts';
 
@@ -48,7 +48,7 @@ const PARAMETERS = [
 ] as const;
 type Parameter = (typeof PARAMETERS)[number];
 
-export const badAddress = addressErrorFactory('azblob://container/prefix?account=NAME');
+export const badAddress = createAddressErrorFactory('azblob://container/prefix?account=NAME');
 
 const ACCESS_TIERS = ['Hot', 'Cool', 'Cold', 'Archive'] as const;
 
@@ -91,7 +91,7 @@ export function parseAzblobAddress(text: string): AzblobAddress {
 }
 
 /** The canonical address has the location and the upload options, but no credential settings. */
-export function canonicalUrl({
+export function buildCanonicalUrl({
   container,
   prefix,
   account,
@@ -99,7 +99,7 @@ export function canonicalUrl({
   chunkClass,
   lock,
 }: AzblobAddress): string {
-  return canonicalAddress(`azblob://${container}/${prefix.replace(/\/$/, '')}`, {
+  return buildCanonicalAddress(`azblob://${container}/${prefix.replace(/\/$/, '')}`, {
     account,
     endpoint,
     'chunk-class': chunkClass,

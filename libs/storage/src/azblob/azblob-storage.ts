@@ -2,13 +2,13 @@ import { readServerTime } from '../http/request-limits.ts';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';
-import { canonicalUrl, parseAzblobAddress } from './azblob-address.ts';
+import { buildCanonicalUrl, parseAzblobAddress } from './azblob-address.ts';
 import { type AzblobConnection, connectAzblob } from './azblob-connection.ts';
-import { blobLock } from './blob-lock.ts';
-import { blobVersions, deleteBlob } from './blob-versions.ts';
+import { createBlobLock } from './blob-lock.ts';
+import { createBlobVersions, deleteBlob } from './blob-versions.ts';
 import { getBlob, putBlob, statBlob } from './blobs.ts';
 import { createArchiveTierAccess } from './cold-blobs.ts';
-import { blobListing, listPage } from './list-blobs.ts';
+import { createBlobListing, listPage } from './list-blobs.ts';
 import { resolveCredentials } from './credentials.ts';
 
 /**
@@ -16,18 +16,18 @@ import { resolveCredentials } from './credentials.ts';
  * operation.
  */
 export async function openAzblob(url: string): Promise<Storage> {
-  return azblobStorage(connectAzblob(await resolveCredentials(parseAzblobAddress(url))));
+  return createAzblobStorage(connectAzblob(await resolveCredentials(parseAzblobAddress(url))));
 }
 
 /** Creates a storage that keeps its objects as blobs under a prefix of a container. */
-export function azblobStorage(azure: AzblobConnection): Storage {
-  const listing = blobListing(azure);
+export function createAzblobStorage(azure: AzblobConnection): Storage {
+  const listing = createBlobListing(azure);
   return withCloseGuard({
-    url: canonicalUrl(azure.address),
+    url: buildCanonicalUrl(azure.address),
     capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: false },
     cold: createArchiveTierAccess(azure),
-    lock: blobLock(azure),
-    versions: blobVersions(azure),
+    lock: createBlobLock(azure),
+    versions: createBlobVersions(azure),
     // Lifecycle rules are only available through Azure's management API.
     lifecycle: { rules: () => Promise.resolve(undefined) },
 

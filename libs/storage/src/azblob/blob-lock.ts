@@ -19,7 +19,7 @@ import { listVersions } from './list-blobs.ts';
  * anyone with permission to set policies can remove. Compliance mode is a `Locked` policy, which nobody can
  * remove.
  */
-export function blobLock(azure: AzblobConnection): ObjectLock {
+export function createBlobLock(azure: AzblobConnection): ObjectLock {
   return {
     requestedTerms: azure.address.lock,
 
@@ -54,15 +54,15 @@ async function extendVersionLock(
   abortSignal: AbortSignal,
 ): Promise<void> {
   const properties = await readProperties(azure, name, version, abortSignal);
-  const { immutabilityPolicyExpiresOn: ends, immutabilityPolicyMode: mode } = properties ?? {};
+  const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
   const isLocked = /^locked$/i.test(mode ?? '');
   // An interrupted upload may have left an unlocked policy although the address asks for compliance mode.
   const isFinal = isLocked || azure.address.lock?.mode === 'compliance';
-  const isLongEnough = ends !== undefined && ends >= until;
+  const isLongEnough = lockedUntil !== undefined && lockedUntil >= until;
   if (properties === undefined || (isLongEnough && isLocked === isFinal)) return;
   try {
     await getBlobClient(azure, name, version).setImmutabilityPolicy(
-      { expiriesOn: isLongEnough ? ends : until, policyMode: isFinal ? 'Locked' : 'Unlocked' },
+      { expiriesOn: isLongEnough ? lockedUntil : until, policyMode: isFinal ? 'Locked' : 'Unlocked' },
       { abortSignal },
     );
   } catch (error) {
@@ -95,10 +95,10 @@ export async function readVersionLock(
 ): Promise<LockState | undefined> {
   const properties = await readProperties(azure, name, version, abortSignal);
   if (properties?.legalHold === true) return { mode: 'legal-hold', until: undefined };
-  const { immutabilityPolicyExpiresOn: until, immutabilityPolicyMode: mode } = properties ?? {};
+  const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
   // An expired policy is not a lock.
-  if (until === undefined || until.getTime() <= azure.clock.now()) return undefined;
-  return { mode: /^locked$/i.test(mode ?? '') ? 'compliance' : 'governance', until };
+  if (lockedUntil === undefined || lockedUntil.getTime() <= azure.clock.now()) return undefined;
+  return { mode: /^locked$/i.test(mode ?? '') ? 'compliance' : 'governance', until: lockedUntil };
 }
 
 async function verifyLockEnforcement(
@@ -116,14 +116,18 @@ async function verifyLockEnforcement(
         throw error;
       }),
   );
-  const enabled = properties?.isImmutableStorageWithVersioningEnabled;
+  const isImmutabilityEnabled = properties?.isImmutableStorageWithVersioningEnabled;
   // The default policy of a container is only available through Azure's management API.
-  const reportedSettings = { enabled, byDefault: undefined, versioned: enabled };
-  if (enabled === false && properties?.hasImmutabilityPolicy === true) {
+  const reportedSettings = {
+    enabled: isImmutabilityEnabled,
+    byDefault: undefined,
+    versioned: isImmutabilityEnabled,
+  };
+  if (isImmutabilityEnabled === false && properties?.hasImmutabilityPolicy === true) {
     const reason = 'the container has a container-level policy, so a test blob might be impossible to delete';
     return lockReport({ ...reportedSettings, enabled: true }, { enforced: undefined, reason });
   }
-  if (enabled === false) return lockReport(reportedSettings, NOT_LOCKABLE);
+  if (isImmutabilityEnabled === false) return lockReport(reportedSettings, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
     lockReport(
       reportedSettings,
@@ -140,9 +144,9 @@ const NOT_LOCKABLE: LockTestResult = {
 
 function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): LockProbe {
   const name = newProbeObjectName();
-  let current: string | undefined;
+  let currentVersion: string | undefined;
   /** Returns false if Azure refuses the deletion. */
-  const remove = async (version: string | undefined): Promise<boolean> => {
+  const tryDeleteVersion = async (version: string | undefined): Promise<boolean> => {
     try {
       await getBlobClient(azure, name, version).delete({ abortSignal });
       return true;
@@ -160,12 +164,13 @@ function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): Loc
           abortSignal,
           immutabilityPolicy: { expiriesOn: until, policyMode: 'Unlocked' },
         });
-      return (current = versionId);
+      return (currentVersion = versionId);
     },
     exists: async (version) => (await readProperties(azure, name, version, abortSignal)) !== undefined,
     // Only previous versions can be deleted by version id. Deleting the blob first turns the current version
     // into a previous one.
-    remove: async (version) => (version !== current || (await remove(undefined))) && remove(version),
+    remove: async (version) =>
+      (version !== currentVersion || (await tryDeleteVersion(undefined))) && tryDeleteVersion(version),
     refusal(error) {
       if ([400, 409].includes(getHttpStatus(error) ?? 0)) return NOT_LOCKABLE;
       if (getHttpStatus(error) !== 403) return undefined;

@@ -8,7 +8,7 @@ import { getBlobClient, getBlob } from './blobs.ts';
 import { listPage, listVersions } from './list-blobs.ts';
 
 /** Access to overwritten and deleted blobs in an account that has versioning enabled. */
-export function blobVersions(azure: AzblobConnection): Required<ObjectVersions> {
+export function createBlobVersions(azure: AzblobConnection): Required<ObjectVersions> {
   return {
     async list(name, { signal } = {}) {
       assertObjectName(name);
@@ -22,32 +22,32 @@ export function blobVersions(azure: AzblobConnection): Required<ObjectVersions> 
 
     async removed(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      const removed: ObjectInfo[] = [];
+      const deletedObjects: ObjectInfo[] = [];
       /** The listing groups versions by blob, oldest first. */
-      let newest: (ObjectInfo & { readonly isThere: boolean }) | undefined;
+      let newestVersion: (ObjectInfo & { readonly isThere: boolean }) | undefined;
       const recordIfDeleted = (): void => {
-        if (newest?.isThere !== false) return;
-        const { name, size, modified } = newest;
-        removed.push({ name, size, modified });
+        if (newestVersion?.isThere !== false) return;
+        const { name, size, modified } = newestVersion;
+        deletedObjects.push({ name, size, modified });
       };
       let marker: string | undefined;
       do {
         const page = await listPage(azure, prefix, marker, signal, true);
         for (const { name, versionId, isCurrentVersion, properties } of page.items) {
           if (!name.split('/').every(isNameSegment)) continue;
-          if (newest?.name !== name) recordIfDeleted();
-          const isThere = isCurrentVersion === true || versionId === undefined;
-          newest = {
+          if (newestVersion?.name !== name) recordIfDeleted();
+          const isCurrent = isCurrentVersion === true || versionId === undefined;
+          newestVersion = {
             name,
             size: properties.contentLength ?? 0,
             modified: properties.lastModified,
-            isThere: isThere || (newest?.name === name && newest.isThere),
+            isThere: isCurrent || (newestVersion?.name === name && newestVersion.isThere),
           };
         }
         marker = page.next;
       } while (marker !== undefined);
       recordIfDeleted();
-      return removed;
+      return deletedObjects;
     },
   };
 }
@@ -65,7 +65,7 @@ export async function deleteBlob(
 ): Promise<void> {
   const container = `the container ${azure.address.container}`;
   const versions = await listVersions(azure, name, signal);
-  const remove = async (version: string, isWhole: boolean): Promise<void> => {
+  const deleteVersion = async (version: string, isWhole: boolean): Promise<void> => {
     await azure.request(`delete ${name}`, signal, 0, async (abortSignal) => {
       try {
         await getBlobClient(azure, name, isWhole ? undefined : version).delete({
@@ -86,17 +86,17 @@ export async function deleteBlob(
   // Delete the oldest first, so that an interrupted delete leaves the current version in place.
   for (const { version, isCurrent } of [...versions].reverse()) {
     if (isCurrent) continue;
-    await remove(version, false);
+    await deleteVersion(version, false);
   }
-  const current = versions.find(({ isCurrent }) => isCurrent);
-  if (current === undefined) return;
-  if (current.version !== '') {
+  const currentVersion = versions.find(({ isCurrent }) => isCurrent);
+  if (currentVersion === undefined) return;
+  if (currentVersion.version !== '') {
     const lock = await azure.request(`read the lock of ${name}`, signal, 0, (abortSignal) =>
       readVersionLock(azure, name, undefined, abortSignal),
     );
     if (lock !== undefined) throw lockedError(azure.address.prefix + name, container, lock);
   }
-  await remove(current.version, true);
+  await deleteVersion(currentVersion.version, true);
   // List again: deleting an unversioned blob creates a version if versioning was enabled after its upload.
-  for (const { version } of await listVersions(azure, name, signal)) await remove(version, false);
+  for (const { version } of await listVersions(azure, name, signal)) await deleteVersion(version, false);
 }

@@ -98,10 +98,10 @@ export async function statBlob(
   return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
     const properties = await readProperties(azure, name, undefined, abortSignal);
     if (properties === undefined) return undefined;
-    const { contentLength: size, lastModified: modified, accessTier } = properties;
-    if (size === undefined || modified === undefined)
+    const { contentLength: size, lastModified: modifiedAt, accessTier } = properties;
+    if (size === undefined || modifiedAt === undefined)
       throw badAnswerError(`The server did not report the size or modification time of ${name}.`);
-    return { name, size, modified, storageClass: toStorageClass(accessTier) };
+    return { name, size, modified: modifiedAt, storageClass: toStorageClass(accessTier) };
   });
 }
 

@@ -63,8 +63,8 @@ async function requireCurrentVersion(
   version: string,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const current = await readProperties(azure, name, undefined, abortSignal);
-  if ((current?.versionId ?? '') === version && current !== undefined) return;
+  const currentProperties = await readProperties(azure, name, undefined, abortSignal);
+  if ((currentProperties?.versionId ?? '') === version && currentProperties !== undefined) return;
   const { account, container, prefix } = azure.address;
   throw new StorageError(
     'storage.frozen',

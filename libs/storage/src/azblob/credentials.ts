@@ -50,23 +50,23 @@ export async function resolveCredentials(
   environment: Environment = process.env,
 ): Promise<AzureCredentials> {
   const { secretFile } = address;
-  const first =
+  const initialSecrets =
     secretFile === undefined
       ? readEnvironmentSecrets(environment, address.account)
       : await readSecretFile(secretFile);
-  const account = address.account ?? first.account;
+  const account = address.account ?? initialSecrets.account;
   if (account === undefined) {
     throw badAddress(
       'it names no storage account',
       'Add ?account=NAME to the address, or set AZURE_STORAGE_ACCOUNT.',
     );
   }
-  const endpoint = address.endpoint ?? first.endpoint ?? `https://${account}.blob.core.windows.net`;
-  const hasSecret = (first.accountKey ?? first.sasToken) !== undefined;
+  const endpoint = address.endpoint ?? initialSecrets.endpoint ?? `https://${account}.blob.core.windows.net`;
+  const hasSecret = (initialSecrets.accountKey ?? initialSecrets.sasToken) !== undefined;
   return {
     address: { ...address, account, endpoint },
     send: hasSecret
-      ? createSecretAuthenticator(account, first, secretFile && (() => readSecretFile(secretFile)))
+      ? createSecretAuthenticator(account, initialSecrets, secretFile && (() => readSecretFile(secretFile)))
       : createTokenAuthenticator(endpoint, environment),
   };
 }
@@ -78,7 +78,7 @@ function createSecretAuthenticator(
 ): SendSigned {
   let secrets = Promise.resolve(first);
   let readAt = performance.now();
-  function reread(readSecrets: () => Promise<Secrets>): Promise<Secrets> {
+  function rereadSecrets(readSecrets: () => Promise<Secrets>): Promise<Secrets> {
     readAt = performance.now();
     secrets = readSecrets();
     // If the read fails, the next request reads the file again.
@@ -87,10 +87,12 @@ function createSecretAuthenticator(
   }
   return async (request, transport) => {
     if (readAgain === undefined) return sendWith(first, request, transport);
-    const currentSecrets = await (performance.now() - readAt > REREAD_FILE_MS ? reread(readAgain) : secrets);
+    const currentSecrets = await (performance.now() - readAt > REREAD_FILE_MS
+      ? rereadSecrets(readAgain)
+      : secrets);
     const response = await sendWith(currentSecrets, request, transport);
     if (response.status !== 401 && response.status !== 403) return response;
-    const current = await reread(readAgain);
+    const current = await rereadSecrets(readAgain);
     const isUnchanged =
       current.accountKey === currentSecrets.accountKey && current.sasToken === currentSecrets.sasToken;
     return isUnchanged ? response : sendWith(current, request, transport);
@@ -124,7 +126,7 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
   let identity: Promise<TokenCredential> | undefined;
   let token: Promise<AccessToken | null> | undefined;
   let goodUntil = -Infinity;
-  async function freshToken(): Promise<AccessToken | null> {
+  async function fetchToken(): Promise<AccessToken | null> {
     identity ??= createIdentity(environment);
     const newToken = await (await identity).getToken(SCOPE);
     goodUntil = (newToken?.expiresOnTimestamp ?? 0) - REFRESH_MARGIN_MS;
@@ -142,14 +144,14 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
     }
     if (token === undefined || Date.now() > goodUntil) {
       goodUntil = Infinity;
-      token = freshToken();
+      token = fetchToken();
       token.catch(() => undefined);
     }
     const pendingToken = token;
     const signal = request.abortSignal as AbortSignal | undefined;
     try {
-      const current = await unlessAborted(pendingToken, signal);
-      request.headers.set('authorization', `Bearer ${current?.token ?? ''}`);
+      const currentToken = await unlessAborted(pendingToken, signal);
+      request.headers.set('authorization', `Bearer ${currentToken?.token ?? ''}`);
     } catch (error) {
       // Make the next request fetch a new token, even if this one was only aborted.
       if (token === pendingToken) token = undefined;
@@ -245,8 +247,8 @@ async function readSecretFile({ holds, file }: SecretFile): Promise<Secrets> {
 function parseConnectionString(connectionString: string, where: string): Secrets {
   const parts = new Map(
     connectionString.split(';').map((part) => {
-      const at = part.indexOf('=');
-      return [part.slice(0, at).trim(), part.slice(at + 1).trim()] as const;
+      const separatorIndex = part.indexOf('=');
+      return [part.slice(0, separatorIndex).trim(), part.slice(separatorIndex + 1).trim()] as const;
     }),
   );
   const accountKey = parts.get('AccountKey');

@@ -21,7 +21,7 @@ interface Listing {
   folders(prefix: string, signal: AbortSignal | undefined): Promise<string[]>;
 }
 
-export function blobListing(azure: AzblobConnection): Listing {
+export function createBlobListing(azure: AzblobConnection): Listing {
   /**
    * The continuation marker of each interrupted listing, keyed by prefix and last yielded name. Azure resumes
    * only from its own markers, not from a name.
@@ -31,7 +31,7 @@ export function blobListing(azure: AzblobConnection): Listing {
   return {
     async *objects(prefix, { signal, after }) {
       let lastName = after;
-      let last: string | undefined;
+      let previousName: string | undefined;
       let marker = after === undefined ? undefined : resumeMarkers.get(`${prefix} ${after}`);
       resumeMarkers.delete(`${prefix} ${after}`);
       do {
@@ -43,14 +43,15 @@ export function blobListing(azure: AzblobConnection): Listing {
         });
         for (const { name, properties } of page.items) {
           // This check also stops a server that returns the same page forever.
-          if (last !== undefined && name <= last) throw badListingError(prefix, 'is not sorted');
-          last = name;
+          if (previousName !== undefined && name <= previousName)
+            throw badListingError(prefix, 'is not sorted');
+          previousName = name;
           if (after !== undefined && name <= after) continue;
           if (!name.split('/').every(isNameSegment)) continue;
           lastName = name;
-          const { contentLength: size, lastModified: modified, accessTier } = properties;
+          const { contentLength: size, lastModified: modifiedAt, accessTier } = properties;
           if (size === undefined) throw badListingError(prefix, 'omits the size of a blob');
-          yield { name, size, modified, storageClass: toStorageClass(accessTier) };
+          yield { name, size, modified: modifiedAt, storageClass: toStorageClass(accessTier) };
         }
         marker = page.next;
       } while (marker !== undefined);
@@ -61,11 +62,14 @@ export function blobListing(azure: AzblobConnection): Listing {
       const start = azure.address.prefix + prefix;
       let marker: string | undefined;
       do {
-        const from = marker;
+        const pageMarker = marker;
         const answer = await azure.request('list the folders', signal, 0, async (abortSignal) => {
           const pages = azure.container
             .listBlobsByHierarchy('/', { prefix: start, abortSignal })
-            .byPage({ maxPageSize: azure.namesPerPage, ...(from && { continuationToken: from }) });
+            .byPage({
+              maxPageSize: azure.namesPerPage,
+              ...(pageMarker && { continuationToken: pageMarker }),
+            });
           return (await pages.next()).value as ContainerListBlobHierarchySegmentResponse;
         });
         for (const { name } of answer.segment.blobPrefixes ?? []) {
@@ -75,7 +79,7 @@ export function blobListing(azure: AzblobConnection): Listing {
             throw badListingError(prefix, 'does not end');
         }
         marker = answer.continuationToken || undefined;
-        if (marker !== undefined && marker === from)
+        if (marker !== undefined && marker === pageMarker)
           throw badListingError(prefix, 'repeats its continuation marker');
       } while (marker !== undefined);
       // Sort again, because the order differs without the trailing slash: `a-b/` sorts before `a/`.
@@ -122,9 +126,10 @@ export async function listPage(
       throw badListingError(prefix, 'contains names outside the prefix');
     return { ...item, name: item.name.slice(root.length) };
   });
-  const next = answer.continuationToken || undefined;
-  if (next !== undefined && next === marker) throw badListingError(prefix, 'repeats its continuation marker');
-  return { items, next };
+  const nextMarker = answer.continuationToken || undefined;
+  if (nextMarker !== undefined && nextMarker === marker)
+    throw badListingError(prefix, 'repeats its continuation marker');
+  return { items, next: nextMarker };
 }
 
 /** Lists the versions of a blob, newest first. Without versioning there is one, with an empty id. */

@@ -112,11 +112,11 @@ export function classifyConnectionError(error: Error, trust: string): ErrorDescr
   const network = findNetworkCode(error);
   if (network !== undefined)
     return { ...SERVER_FAILURE, problem: `the server is unavailable: ${byNetwork[network]}` };
-  const timing = byValidity[code];
-  if (timing !== undefined) {
+  const validityProblem = byValidity[code];
+  if (validityProblem !== undefined) {
     return {
       code: 'storage.denied',
-      problem: `the server's certificate ${timing}`,
+      problem: `the server's certificate ${validityProblem}`,
       advice: "Check this machine's clock, and have the certificate renewed.",
     };
   }
@@ -129,13 +129,13 @@ export function classifyConnectionError(error: Error, trust: string): ErrorDescr
 }
 
 function findNetworkCode(error: Error): string | undefined {
-  for (let at: unknown = error; isError(at); at = at.cause) {
-    const code = (at as { code?: unknown }).code;
+  for (let currentError: unknown = error; isError(currentError); currentError = currentError.cause) {
+    const code = (currentError as { code?: unknown }).code;
     if (typeof code === 'string' && Object.hasOwn(byNetwork, code)) return code;
-    if (Object.hasOwn(byNetwork, at.name)) return at.name;
-    const nested = (at as { errors?: unknown[] }).errors?.[0];
-    if (isError(nested)) return findNetworkCode(nested);
-    if (/socket hang up|aborted/.test(at.message) && code === undefined) return 'ECONNRESET';
+    if (Object.hasOwn(byNetwork, currentError.name)) return currentError.name;
+    const nestedError = (currentError as { errors?: unknown[] }).errors?.[0];
+    if (isError(nestedError)) return findNetworkCode(nestedError);
+    if (/socket hang up|aborted/.test(currentError.message) && code === undefined) return 'ECONNRESET';
   }
   return undefined;
 }

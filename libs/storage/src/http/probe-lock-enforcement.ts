@@ -75,26 +75,27 @@ async function probeLockWithDuration(
   probe: LockProbe,
   signal: AbortSignal,
 ): Promise<LockTestResult | undefined> {
-  const until = new Date(Math.ceil(clock.now() / 1000 + seconds) * 1000);
-  let first: string | undefined;
-  let second: string | undefined;
+  const lockedUntil = new Date(Math.ceil(clock.now() / 1000 + seconds) * 1000);
+  let firstVersion: string | undefined;
+  let secondVersion: string | undefined;
   try {
-    first = await probe.put('first', until);
-    second = await probe.put('second', until);
+    firstVersion = await probe.put('first', lockedUntil);
+    secondVersion = await probe.put('second', lockedUntil);
   } catch (error) {
     const reason = probe.refusal(error);
     if (reason === undefined) throw error;
     return reason;
   }
-  if (first === undefined || second === undefined)
+  if (firstVersion === undefined || secondVersion === undefined)
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
-  const isKept = await probe.exists(first);
-  const isRefused = !(await probe.remove(first));
+  const isKept = await probe.exists(firstVersion);
+  const isRefused = !(await probe.remove(firstVersion));
   // The server's clock may be up to a second ahead of its `Date` headers.
-  const isInTime = clock.now() + 1000 < until.getTime();
-  await sleep(Math.max(0, until.getTime() - clock.now()), undefined, { signal });
+  const isInTime = clock.now() + 1000 < lockedUntil.getTime();
+  await sleep(Math.max(0, lockedUntil.getTime() - clock.now()), undefined, { signal });
   const isRemovable =
-    (await removeAfterExpiry(probe, second, signal)) && (await removeAfterExpiry(probe, first, signal));
+    (await removeAfterExpiry(probe, secondVersion, signal)) &&
+    (await removeAfterExpiry(probe, firstVersion, signal));
   if (!isKept)
     return {
       enforced: false,
@@ -123,11 +124,11 @@ export function lockReport(
   { enforced, reason, isLockable }: LockTestResult,
 ): LockReport {
   const { byDefault } = reportedSettings;
-  const enabled = isLockable ?? reportedSettings.enabled ?? false;
+  const isEnabled = isLockable ?? reportedSettings.enabled ?? false;
   return {
-    enabled,
+    enabled: isEnabled,
     byDefault,
-    versioned: enforced === true || (reportedSettings.versioned ?? enabled),
+    versioned: enforced === true || (reportedSettings.versioned ?? isEnabled),
     enforced,
     reason,
   };

@@ -51,7 +51,7 @@ export async function readObject(
       throw error;
     }
     const bytes = await readBody(body, length, name, allow);
-    const isIntact = range !== undefined || !md5?.length || getFips() !== 0 || sameMd5(bytes, md5);
+    const isIntact = range !== undefined || !md5?.length || getFips() !== 0 || matchesMd5(bytes, md5);
     if (!isIntact) throw badBodyError(name, CHECKSUM_MISMATCH, true);
     return bytes;
   });
@@ -61,7 +61,7 @@ export function notFoundError(name: string): StorageError {
   return new StorageError('storage.not-found', `${name} is not in the store.`);
 }
 
-function sameMd5(bytes: Buffer, md5: Uint8Array): boolean {
+function matchesMd5(bytes: Buffer, md5: Uint8Array): boolean {
   return hash('md5', bytes, 'buffer').equals(md5);
 }
 
@@ -123,9 +123,9 @@ async function readBody(
 }
 
 function growBuffer(bytes: Buffer<ArrayBuffer>, length: number): Buffer<ArrayBuffer> {
-  const larger = Buffer.allocUnsafeSlow(length);
-  larger.set(bytes);
-  return larger;
+  const largerBuffer = Buffer.allocUnsafeSlow(length);
+  largerBuffer.set(bytes);
+  return largerBuffer;
 }
 
 const CHECKSUM_MISMATCH = 'data that does not match its checksum';

@@ -115,14 +115,14 @@ interface Deadline {
 
 function startDeadline({ baseMs, slowestBytesPerSecond }: HttpLimits, bytes: number): Deadline {
   const controller = new AbortController();
-  let until = performance.now() + baseMs;
+  let deadlineMs = performance.now() + baseMs;
   let timer: NodeJS.Timeout | undefined;
   function extendDeadline(extraBytes: number): void {
-    until += (extraBytes / slowestBytesPerSecond) * 1000;
+    deadlineMs += (extraBytes / slowestBytesPerSecond) * 1000;
     clearTimeout(timer);
     timer = setTimeout(
       () => controller.abort(new DOMException('it took too long', 'TimeoutError')),
-      until - performance.now(),
+      deadlineMs - performance.now(),
     );
   }
   extendDeadline(bytes);

@@ -21,7 +21,7 @@ const ROOT = 0;
  * Returns the owner that new files should get, or undefined if the process is not root or the folder belongs
  * to root.
  */
-export function ownerForNewFiles({ uid, gid }: Owner): Owner | undefined {
+export function chooseOwnerForNewFiles({ uid, gid }: Owner): Owner | undefined {
   return process.geteuid?.() === ROOT && (uid !== ROOT || gid !== ROOT) ? { uid, gid } : undefined;
 }
 
@@ -44,17 +44,19 @@ export function withFileOwner(disk: Disk, owner: Owner): Disk {
 /**
  * Creates a folder and its parents. When running as root, they get the owner of the nearest existing folder.
  *
- * @returns the owner that files in the folder should get, as `ownerForNewFiles` returns it
+ * @returns the owner that files in the folder should get, as `chooseOwnerForNewFiles` returns it
  */
 export async function makeFolderForOwner(folder: string, mode: number): Promise<Owner | undefined> {
   const absolutePath = path.resolve(folder);
-  const first = await mkdir(absolutePath, { recursive: true, mode });
+  const firstCreatedFolder = await mkdir(absolutePath, { recursive: true, mode });
   if (process.geteuid?.() !== ROOT) return undefined;
-  const owner = ownerForNewFiles(await stat(first === undefined ? absolutePath : path.dirname(first)));
-  if (owner === undefined || first === undefined) return owner;
+  const owner = chooseOwnerForNewFiles(
+    await stat(firstCreatedFolder === undefined ? absolutePath : path.dirname(firstCreatedFolder)),
+  );
+  if (owner === undefined || firstCreatedFolder === undefined) return owner;
   const createdFolders = [absolutePath];
-  while (createdFolders[0] !== first) createdFolders.unshift(path.dirname(createdFolders[0]!));
-  for (const each of createdFolders) await chownFolder(each, owner);
+  while (createdFolders[0] !== firstCreatedFolder) createdFolders.unshift(path.dirname(createdFolders[0]!));
+  for (const createdFolder of createdFolders) await chownFolder(createdFolder, owner);
   return owner;
 }
 
@@ -76,18 +78,18 @@ export async function chownFile(file: Pick<FileHandle, 'chown'>, { uid, gid }: O
  * programs write to.
  */
 export async function chownRootFiles(folder: string): Promise<void> {
-  const owner = ownerForNewFiles(await stat(folder));
+  const owner = chooseOwnerForNewFiles(await stat(folder));
   if (owner !== undefined) await chownRecursively(folder, owner);
 }
 
 async function chownRecursively(folder: string, owner: Owner): Promise<void> {
   for (const entry of await readdir(folder, { withFileTypes: true })) {
-    const at = path.join(folder, entry.name);
+    const entryPath = path.join(folder, entry.name);
     if (entry.isDirectory()) {
-      await chownFolder(at, owner);
-      await chownRecursively(at, owner);
+      await chownFolder(entryPath, owner);
+      await chownRecursively(entryPath, owner);
     } else if (entry.isFile()) {
-      const file = await open(at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+      const file = await open(entryPath, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
       try {
         // Skip files with several hard links, because another link may be outside this tree.
         const { uid, nlink } = await file.stat();

@@ -5,7 +5,7 @@ import { StorageError } from '../storage-error.ts';
 import { type Disk } from './disk.ts';
 import { isFolderSyncUnsupported, createFolderManager, type Folders } from './folders.ts';
 import { hasSystemCode } from './system-error.ts';
-import { withFileOwner, ownerForNewFiles } from './file-ownership.ts';
+import { withFileOwner, chooseOwnerForNewFiles } from './file-ownership.ts';
 
 /** The leading dot makes this an invalid object name, so it cannot collide with an object. */
 export const temporaryFolderName = '.tmp';
@@ -39,7 +39,7 @@ export async function openFileTree(
   url: string = pathToFileURL(root).href,
 ): Promise<FileTree> {
   const rootStats = await statFolder(givenDisk, root, url);
-  const owner = givenDisk.isRemote === true ? undefined : ownerForNewFiles(rootStats);
+  const owner = givenDisk.isRemote === true ? undefined : chooseOwnerForNewFiles(rootStats);
   const disk = owner === undefined ? givenDisk : withFileOwner(givenDisk, owner);
   const durableFolders = await canSyncFolders(disk, root);
 
@@ -111,8 +111,8 @@ function createBackgroundCleanup(): BackgroundCleanup {
   return {
     add(work) {
       runningWork.add(work);
-      const forget = (): void => void runningWork.delete(work);
-      work.then(forget, forget);
+      const untrackWork = (): void => void runningWork.delete(work);
+      work.then(untrackWork, untrackWork);
     },
     async done() {
       while (runningWork.size > 0) await Promise.allSettled(runningWork);

@@ -27,7 +27,7 @@ export interface Folders {
  * @param durable false if the file system cannot flush folders, in which case flushing is skipped
  */
 export function createFolderManager(disk: Disk, root: string, mode: number, durable: boolean): Folders {
-  const ensured = new Map<string, Promise<void>>();
+  const creationByFolder = new Map<string, Promise<void>>();
   const seenFolders = new Set<string>([root]);
   const sync = createFolderSync(async (folder) => {
     if (durable) await disk.syncFolder(folder);
@@ -37,14 +37,14 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
    * Creates a folder and flushes its parent, once per opened storage. The parent is flushed even if the
    * folder existed, because the process that created it may not have flushed it.
    */
-  async function make(folder: string): Promise<void> {
+  async function createFolder(folder: string): Promise<void> {
     const parentFolder = path.dirname(folder);
     // On a remote disk, check the whole path concurrently to save round trips.
-    const checking = disk.isRemote === true ? exists(folder) : undefined;
-    checking?.catch(() => undefined);
+    const existenceCheck = disk.isRemote === true ? exists(folder) : undefined;
+    existenceCheck?.catch(() => undefined);
     await ensure(parentFolder);
     // If folders cannot be flushed, an existing folder needs no further work.
-    if (!durable && (await (checking ?? exists(folder)))) return;
+    if (!durable && (await (existenceCheck ?? exists(folder)))) return;
     try {
       await disk.makeFolder(folder, mode);
     } catch (error) {
@@ -57,11 +57,11 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
 
   function ensure(folder: string): Promise<void> {
     if (folder === root) return Promise.resolve();
-    const cachedCreation = ensured.get(folder);
+    const cachedCreation = creationByFolder.get(folder);
     if (cachedCreation !== undefined) return cachedCreation;
-    const pendingCreation = make(folder);
-    ensured.set(folder, pendingCreation);
-    pendingCreation.catch(() => ensured.delete(folder));
+    const pendingCreation = createFolder(folder);
+    creationByFolder.set(folder, pendingCreation);
+    pendingCreation.catch(() => creationByFolder.delete(folder));
     return pendingCreation;
   }
 
@@ -69,10 +69,10 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
     if (seenFolders.has(folder)) return true;
     // On a remote disk, check all levels concurrently. The result is ignored if a parent turns out to be a
     // link.
-    const checking = disk.isRemote === true ? isFolder(folder) : undefined;
-    checking?.catch(() => undefined);
+    const existenceCheck = disk.isRemote === true ? isFolder(folder) : undefined;
+    existenceCheck?.catch(() => undefined);
     if (!(await exists(path.dirname(folder)))) return false;
-    if (!(await (checking ?? isFolder(folder)))) return false;
+    if (!(await (existenceCheck ?? isFolder(folder)))) return false;
     seenFolders.add(folder);
     return true;
   }
@@ -89,9 +89,9 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
   }
 
   function forget(folder: string): void {
-    for (let at = folder; at !== root; at = path.dirname(at)) {
-      ensured.delete(at);
-      seenFolders.delete(at);
+    for (let currentFolder = folder; currentFolder !== root; currentFolder = path.dirname(currentFolder)) {
+      creationByFolder.delete(currentFolder);
+      seenFolders.delete(currentFolder);
     }
   }
 
@@ -131,28 +131,28 @@ export function createFolderSync(
   syncFolder: (folder: string) => Promise<void>,
 ): (folder: string) => Promise<void> {
   const runningFlushes = new Map<string, Promise<void>>();
-  const queued = new Map<string, Promise<void>>();
+  const queuedFlushes = new Map<string, Promise<void>>();
 
-  function start(folder: string): Promise<void> {
+  function startFlush(folder: string): Promise<void> {
     const flush = syncFolder(folder).finally(() => runningFlushes.delete(folder));
     runningFlushes.set(folder, flush);
     return flush;
   }
 
   return (folder) => {
-    const next = queued.get(folder);
-    if (next !== undefined) return next;
-    const current = runningFlushes.get(folder);
-    if (current === undefined) return start(folder);
+    const queuedFlush = queuedFlushes.get(folder);
+    if (queuedFlush !== undefined) return queuedFlush;
+    const runningFlush = runningFlushes.get(folder);
+    if (runningFlush === undefined) return startFlush(folder);
 
     const startNext = (): Promise<void> => {
-      queued.delete(folder);
-      return start(folder);
+      queuedFlushes.delete(folder);
+      return startFlush(folder);
     };
     // Start the next flush even if this one fails. Its own callers receive that error.
-    const after = current.then(startNext, startNext);
-    queued.set(folder, after);
-    return after;
+    const nextFlush = runningFlush.then(startNext, startNext);
+    queuedFlushes.set(folder, nextFlush);
+    return nextFlush;
   };
 }
 

@@ -146,15 +146,19 @@ export async function* walkNames(
   const readRemaining = async (folder: string): Promise<string[]> =>
     sortDescendingUnique((await readFolder(folder)).filter((entry) => canSortAfter(after, folder + entry)));
   /** The stack of open folders. Each has its remaining entries in reverse order. */
-  const entered = [{ folder: prefix, ahead: await readRemaining(prefix) }];
+  const folderStack = [{ folder: prefix, ahead: await readRemaining(prefix) }];
   let batch: string[] = [];
-  for (let currentFolder = entered.at(-1); currentFolder !== undefined; currentFolder = entered.at(-1)) {
+  for (
+    let currentFolder = folderStack.at(-1);
+    currentFolder !== undefined;
+    currentFolder = folderStack.at(-1)
+  ) {
     const entry = currentFolder.ahead.pop();
     if (entry === undefined) {
-      entered.pop();
+      folderStack.pop();
     } else if (entry.endsWith('/')) {
       const folder = currentFolder.folder + entry;
-      entered.push({ folder, ahead: await readRemaining(folder) });
+      folderStack.push({ folder, ahead: await readRemaining(folder) });
     } else {
       batch.push(currentFolder.folder + entry);
       if (batch.length === batchSize) {

@@ -55,9 +55,9 @@ export async function openLocal(
 ): Promise<Storage> {
   // Normalise the root, because it is compared with normalised paths.
   const root = path.normalize(folder);
-  let created = false;
+  let wasCreated = false;
   try {
-    if (create) created = await makeFolders(disk, root);
+    if (create) wasCreated = await makeFolders(disk, root);
     const tree = await openFileTree(root, disk, url);
     if (create) await assertHardLinks(tree);
     const cleanup = removeStaleTemporaryFiles(tree);
@@ -65,7 +65,7 @@ export async function openLocal(
     else await cleanup;
     return createLocalStorage(tree);
   } catch (error) {
-    if (created) await removeEmptyFolders(disk, path.join(root, temporaryFolderName), root);
+    if (wasCreated) await removeEmptyFolders(disk, path.join(root, temporaryFolderName), root);
     const operation = create ? 'create or open the folder of the store' : 'open the folder of the store';
     throw translateSystemError(error, operation, url);
   }
@@ -74,14 +74,14 @@ export async function openLocal(
 /** Creates a folder and its parents durably. Returns false if the folder already existed. */
 async function makeFolders(disk: Disk, folder: string): Promise<boolean> {
   const parentFolder = path.dirname(folder);
-  let created = await makeFolder(disk, folder);
-  if (created === 'nothing-above') {
+  let wasCreated = await makeFolder(disk, folder);
+  if (wasCreated === 'nothing-above') {
     await makeFolders(disk, parentFolder);
-    created = await makeFolder(disk, folder);
-    if (created === 'nothing-above') throw cannotCreateError(folder);
+    wasCreated = await makeFolder(disk, folder);
+    if (wasCreated === 'nothing-above') throw cannotCreateError(folder);
   }
   await syncIfPossible(disk, parentFolder);
-  return created === 'made';
+  return wasCreated === 'made';
 }
 
 async function makeFolder(disk: Disk, folder: string): Promise<'made' | 'exists' | 'nothing-above'> {

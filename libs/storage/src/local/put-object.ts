@@ -71,11 +71,11 @@ async function putWithRetry(
       isThere = isRemote ? tree.assertRootUnchanged() : undefined;
       isThere?.catch(() => undefined);
       await writeFlushAndClose(temporary.file, parts, signal);
-      const published = await linkIntoPlace(tree, temporary.path, target);
-      const removing = unlinkIfExists(tree, temporary.path);
-      if (isRemote) tree.cleanup.add(removing);
-      else await removing;
-      return published;
+      const linkResult = await linkIntoPlace(tree, temporary.path, target);
+      const unlinkPromise = unlinkIfExists(tree, temporary.path);
+      if (isRemote) tree.cleanup.add(unlinkPromise);
+      else await unlinkPromise;
+      return linkResult;
     };
     const outcome = await withTemporaryFile(tree, writeAndPublish, pendingCreation);
     if (outcome === 'created') {
@@ -196,11 +196,11 @@ export async function writeParts(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   for (const batch of splitIntoBatches(parts)) {
-    let rest = batch;
-    while (rest.length > 0) {
+    let remainingParts = batch;
+    while (remainingParts.length > 0) {
       signal?.throwIfAborted();
-      const { bytesWritten } = await file.writev(rest);
-      rest = dropLeadingBytes(rest, bytesWritten);
+      const { bytesWritten } = await file.writev(remainingParts);
+      remainingParts = dropLeadingBytes(remainingParts, bytesWritten);
     }
   }
 }
@@ -209,8 +209,8 @@ function* splitIntoBatches(parts: readonly Uint8Array[]): Generator<Uint8Array[]
   let batch: Uint8Array[] = [];
   let size = 0;
   for (const part of parts) {
-    for (let at = 0; at < part.byteLength; at += bytesAtOnce) {
-      const piece = part.subarray(at, at + bytesAtOnce);
+    for (let offset = 0; offset < part.byteLength; offset += bytesAtOnce) {
+      const piece = part.subarray(offset, offset + bytesAtOnce);
       if (batch.length === partsAtOnce || size + piece.byteLength > bytesAtOnce) {
         yield batch;
         batch = [];
@@ -226,28 +226,28 @@ function* splitIntoBatches(parts: readonly Uint8Array[]): Generator<Uint8Array[]
 /** Returns the parts without their first `count` bytes. */
 function dropLeadingBytes(parts: Uint8Array[], count: number): Uint8Array[] {
   let bytesLeft = count;
-  let at = 0;
-  while (at < parts.length && bytesLeft >= parts[at]!.byteLength) {
-    bytesLeft -= parts[at]!.byteLength;
-    at += 1;
+  let index = 0;
+  while (index < parts.length && bytesLeft >= parts[index]!.byteLength) {
+    bytesLeft -= parts[index]!.byteLength;
+    index += 1;
   }
-  const rest = parts.slice(at);
-  if (bytesLeft > 0) rest[0] = rest[0]!.subarray(bytesLeft);
-  return rest;
+  const remainingParts = parts.slice(index);
+  if (bytesLeft > 0) remainingParts[0] = remainingParts[0]!.subarray(bytesLeft);
+  return remainingParts;
 }
 
 /** Tests that hard links work, so that no store is created where every put would fail. */
 export async function assertHardLinks(tree: FileTree): Promise<void> {
   await withTemporaryFile(tree, async ({ path, file }) => {
     await file.close();
-    const second = newTemporaryPath(tree);
+    const linkPath = newTemporaryPath(tree);
     try {
-      await tree.disk.link(path, second);
+      await tree.disk.link(path, linkPath);
     } catch (error) {
       if (hasSystemCode(error, 'EPERM', 'ENOTSUP', 'ENOSYS')) throw noHardLinksError(tree.url, error);
       throw error;
     }
-    await unlinkIfExists(tree, second);
+    await unlinkIfExists(tree, linkPath);
     await unlinkIfExists(tree, path);
   });
 }

@@ -69,22 +69,22 @@ export async function withTemporaryFile<T>(
   work: (temporary: TemporaryFile) => Promise<T>,
   pendingCreation = createTemporaryFile(tree),
 ): Promise<T> {
-  const temporary = await pendingCreation;
+  const temporaryFile = await pendingCreation;
   try {
-    return await work(temporary);
+    return await work(temporaryFile);
   } catch (error) {
     // Report the original error. If the cleanup fails, `removeStaleTemporaryFiles` removes the file later.
-    await Promise.allSettled([discardTemporaryFile(tree, temporary)]);
+    await Promise.allSettled([discardTemporaryFile(tree, temporaryFile)]);
     throw error;
   }
 }
 
 /** Whether the process that created the file is still running on this machine. */
 function belongsToLiveProcess(fileName: string): boolean {
-  const [, itsHost, itsProcess, itsRun] = namePattern.exec(fileName) ?? [];
-  if (itsHost !== host) return false;
-  const id = Number(itsProcess);
-  if (id === process.pid) return itsRun === run;
+  const [, ownerHost, ownerPid, ownerRun] = namePattern.exec(fileName) ?? [];
+  if (ownerHost !== host) return false;
+  const id = Number(ownerPid);
+  if (id === process.pid) return ownerRun === run;
   try {
     process.kill(id, 0);
     return true;
@@ -117,7 +117,7 @@ const keepForMilliseconds = 3 * 24 * 3600 * 1000;
  */
 export async function removeStaleTemporaryFiles(tree: FileTree): Promise<void> {
   try {
-    const files = (await temporaryFiles(tree)).filter((name) => !belongsToLiveProcess(name));
+    const files = (await listTemporaryFiles(tree)).filter((name) => !belongsToLiveProcess(name));
     if (files.length === 0) return;
     const now = await readFileSystemClock(tree);
     for (const name of files) await removeIfOld(tree, path.join(tree.temporaryFolder, name), now);
@@ -126,7 +126,7 @@ export async function removeStaleTemporaryFiles(tree: FileTree): Promise<void> {
   }
 }
 
-async function temporaryFiles(tree: FileTree): Promise<string[]> {
+async function listTemporaryFiles(tree: FileTree): Promise<string[]> {
   if (!(await tree.folders.exists(tree.temporaryFolder))) return [];
   return (await tree.disk.readFolder(tree.temporaryFolder)).filter(isTemporaryName);
 }

@@ -38,7 +38,8 @@ function limitBodySize(body: Readable, mostBytes: number): Readable {
   const countingStream = new Transform({
     transform(part: Buffer, _encoding, done) {
       bytes += part.length;
-      for (let at = part.indexOf('<'); at !== -1; at = part.indexOf('<', at + 1)) tags++;
+      for (let tagOffset = part.indexOf('<'); tagOffset !== -1; tagOffset = part.indexOf('<', tagOffset + 1))
+        tags++;
       if (bytes <= mostBytes && tags <= MAX_XML_TAGS) {
         done(null, part);
         return;
@@ -68,21 +69,21 @@ type Endpoint = Pick<StorageServer, 'endpoint' | 'isOverridden'>;
 
 /** Records the endpoint that requests actually go to, which the environment or a profile can override. */
 export function trackActualEndpoint(client: S3Client, address: S3Address): Endpoint {
-  const place: { -readonly [Key in keyof Endpoint]: Endpoint[Key] } = {
+  const actualEndpoint: { -readonly [Key in keyof Endpoint]: Endpoint[Key] } = {
     endpoint: undefined,
     isOverridden: false,
   };
   client.middlewareStack.add(
     (next) => async (args) => {
       const { protocol, hostname, port } = args.request as Record<string, string | undefined>;
-      place.endpoint = `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`;
-      place.isOverridden =
+      actualEndpoint.endpoint = `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`;
+      actualEndpoint.isOverridden =
         address.endpoint === undefined && (await client.config.serviceConfiguredEndpoint?.()) !== undefined;
       return next(args);
     },
     { step: 'finalizeRequest', name: 'klosetPlace' },
   );
-  return place;
+  return actualEndpoint;
 }
 
 /** The parts of an HTTP request or response that the checksum middleware uses. */

@@ -25,7 +25,7 @@ export function createColdStorageAccess(s3: S3Connection): ColdObjects {
     async thaw(name, parameters, { signal, version } = {}) {
       assertObjectName(name);
       return s3.request(`retrieve ${name}`, signal, 0, (abortSignal) =>
-        thaw(s3, name, version, parameters, abortSignal),
+        requestRetrieval(s3, name, version, parameters, abortSignal),
       );
     },
   };
@@ -42,14 +42,15 @@ function parseRetrievalState(answer: HeadObjectCommandOutput, now: number): Warm
   if (/ongoing-request="true"/.test(answer.Restore ?? '')) return { state: 'thawing', storageClass };
   if (/ongoing-request="false"/.test(answer.Restore ?? '')) {
     const date = new Date(/expiry-date="([^"]+)"/.exec(answer.Restore!)?.[1] ?? '');
-    const until = Number.isNaN(date.getTime()) ? undefined : date;
+    const thawedUntil = Number.isNaN(date.getTime()) ? undefined : date;
     // The server keeps reporting an expired copy for a while.
-    if (until === undefined || until.getTime() > now) return { state: 'thawed', storageClass, until };
+    if (thawedUntil === undefined || thawedUntil.getTime() > now)
+      return { state: 'thawed', storageClass, until: thawedUntil };
   }
   return { state: 'frozen', storageClass };
 }
 
-async function thaw(
+async function requestRetrieval(
   s3: S3Connection,
   name: string,
   version: string | undefined,

@@ -6,7 +6,7 @@ import { fromInstanceMetadata, getInstanceMetadataEndpoint } from '@smithy/crede
 import { type AwsCredentialIdentityProvider } from '@smithy/types';
 import { withoutLineEnding } from '@etcd-kloset/errors';
 import { type OpenOptions, type S3Credentials } from '../storage.ts';
-import { homeFolder } from '../home-folder.ts';
+import { getHomeFolder } from '../home-folder.ts';
 import { type AwsRequestHandler } from './request-handler.ts';
 import { type S3Address } from './s3-address.ts';
 import { getMessage } from './s3-error.ts';
@@ -29,7 +29,7 @@ export function createCredentialProvider(
     profile: address.profile,
     clientConfig: { requestHandler },
   };
-  return trimmedEnvironmentCredentials(address) ?? roleCredentials(init);
+  return readTrimmedEnvironmentCredentials(address) ?? createRoleCredentialProvider(init);
 }
 
 /**
@@ -37,20 +37,21 @@ export function createCredentialProvider(
  * else on Linux or macOS reads.
  */
 export function ensureHomeVariable(): void {
-  if (!process.env['HOME']) process.env['USERPROFILE'] ||= homeFolder() ?? '/nonexistent';
+  if (!process.env['HOME']) process.env['USERPROFILE'] ||= getHomeFolder() ?? '/nonexistent';
 }
 
 /**
  * Returns the credentials from the environment without the trailing newline that `echo` leaves, which the SDK
  * would treat as part of the secret. Returns undefined if there is no such newline.
  */
-function trimmedEnvironmentCredentials({ profile }: S3Address): OpenOptions['s3Credentials'] {
+function readTrimmedEnvironmentCredentials({ profile }: S3Address): OpenOptions['s3Credentials'] {
   const readVariable = (name: string): string => process.env[name] ?? '';
   const [id, secret, token] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map(
     readVariable,
   );
-  const isMeant = profile === undefined && readVariable('AWS_PROFILE') === '' && id !== '' && secret !== '';
-  if (!isMeant || ![id, secret, token].some((value) => value!.endsWith('\n'))) return undefined;
+  const usesEnvironmentKeys =
+    profile === undefined && readVariable('AWS_PROFILE') === '' && id !== '' && secret !== '';
+  if (!usesEnvironmentKeys || ![id, secret, token].some((value) => value!.endsWith('\n'))) return undefined;
   const credentials: S3Credentials = {
     accessKeyId: withoutLineEnding(id!),
     secretAccessKey: withoutLineEnding(secret!),
@@ -73,7 +74,7 @@ class RoleUnanswered extends Error {
  * metadata service and treats a late response as "no credentials". So this asks the service once more, and
  * reports a temporary failure as retryable.
  */
-function roleCredentials(init: DefaultProviderInit): AwsCredentialIdentityProvider {
+function createRoleCredentialProvider(init: DefaultProviderInit): AwsCredentialIdentityProvider {
   const chain = defaultProvider(init);
   return async (options) => {
     try {

@@ -1,5 +1,5 @@
 /* What another machine needs to use an S3 store: a complete address, credentials and a policy. */
-import { canonicalAddress, parseQuery } from '../addresses.ts';
+import { buildCanonicalAddress, parseQuery } from '../addresses.ts';
 import { type S3Credentials } from '../storage.ts';
 import { readAwsProfile } from './aws-profile.ts';
 import { parseS3Address } from './s3-address.ts';
@@ -33,7 +33,7 @@ export async function resolveS3Access(url: string): Promise<S3Access> {
     };
     const isTemporary = Boolean(sessionToken) || expiration !== undefined;
     return {
-      address: parseS3Address(canonicalAddress(address.url.replace(/\?.*/, ''), parameters)).url,
+      address: parseS3Address(buildCanonicalAddress(address.url.replace(/\?.*/, ''), parameters)).url,
       credentials: isTemporary ? undefined : { accessKeyId, secretAccessKey },
     };
   } finally {
@@ -72,7 +72,10 @@ export function buildS3Policy(
   { locks, deletes }: { readonly locks: boolean; readonly deletes: boolean },
 ): S3Policy {
   const { bucket, prefix, encryption } = parseS3Address(url);
-  const allow = (resource: string, actions: readonly string[]): S3Policy['Statement'][number] => ({
+  const buildAllowStatement = (
+    resource: string,
+    actions: readonly string[],
+  ): S3Policy['Statement'][number] => ({
     Effect: 'Allow',
     Action: actions,
     Resource: resource,
@@ -81,14 +84,14 @@ export function buildS3Policy(
   return {
     Version: '2012-10-17',
     Statement: [
-      allow(`arn:aws:s3:::${bucket}`, [
+      buildAllowStatement(`arn:aws:s3:::${bucket}`, [
         's3:ListBucket',
         's3:ListBucketVersions',
         's3:GetBucketVersioning',
         's3:GetBucketObjectLockConfiguration',
         's3:GetLifecycleConfiguration',
       ]),
-      allow(`arn:aws:s3:::${bucket}/${prefix}*`, [
+      buildAllowStatement(`arn:aws:s3:::${bucket}/${prefix}*`, [
         's3:GetObject',
         's3:GetObjectVersion',
         's3:PutObject',
@@ -96,7 +99,7 @@ export function buildS3Policy(
         ...(deletes ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
       ]),
       ...(encryption?.algorithm.startsWith('aws:kms') === true
-        ? [allow(kmsKey, ['kms:GenerateDataKey', 'kms:Decrypt'])]
+        ? [buildAllowStatement(kmsKey, ['kms:GenerateDataKey', 'kms:Decrypt'])]
         : []),
     ],
   };

@@ -1,4 +1,4 @@
-import { canonicalAddress } from '../addresses.ts';
+import { buildCanonicalAddress } from '../addresses.ts';
 import { readAwsProfile } from './aws-profile.ts';
 import { parseS3Address } from './s3-address.ts';
 
@@ -11,7 +11,7 @@ export async function addS3Endpoint(url: string): Promise<string> {
   if (server?.pathname !== '/') return url;
   // An endpoint in the address changes the default style, so the present style is stated.
   const keepsStyle = isPathStyle || /[?&]path-style=/.test(address.url);
-  const query = canonicalAddress('', {
+  const query = buildCanonicalAddress('', {
     endpoint: server.origin,
     'path-style': keepsStyle ? undefined : 'false',
   });

@@ -98,19 +98,19 @@ async function readArchiveConfigurations(
   const tieringConfigurations: IntelligentTieringConfiguration[] = [];
   try {
     for (
-      let next: string | undefined, page = 0;
-      page === 0 || (next !== undefined && page < MAX_PAGES);
+      let nextToken: string | undefined, page = 0;
+      page === 0 || (nextToken !== undefined && page < MAX_PAGES);
       page++
     ) {
       const answer = await s3.client.send(
         new ListBucketIntelligentTieringConfigurationsCommand({
           Bucket: s3.address.bucket,
-          ContinuationToken: next,
+          ContinuationToken: nextToken,
         }),
         { abortSignal },
       );
       tieringConfigurations.push(...(answer.IntelligentTieringConfigurationList ?? []));
-      next = answer.IsTruncated === true ? answer.NextContinuationToken : undefined;
+      nextToken = answer.IsTruncated === true ? answer.NextContinuationToken : undefined;
     }
     return tieringConfigurations;
   } catch (error) {
@@ -131,21 +131,21 @@ function withArchiveTransitions(
     ({ Id: id, Filter: filter, Status: status, Tierings: tierings = [] }) => {
       const scope =
         status === 'Enabled' ? getRuleScope({ ID: id, Filter: filter } as S3Rule, place) : undefined;
-      const [first] = [...tierings].sort((a, b) => a.Days! - b.Days!);
-      if (scope === undefined || first === undefined) return [];
-      const [shorter, prefix] = [rule.prefix, scope.prefix].sort((a, b) => a.length - b.length) as [
+      const [firstTiering] = [...tierings].sort((a, b) => a.Days! - b.Days!);
+      if (scope === undefined || firstTiering === undefined) return [];
+      const [shorterPrefix, prefix] = [rule.prefix, scope.prefix].sort((a, b) => a.length - b.length) as [
         string,
         string,
       ];
-      if (!prefix.startsWith(shorter)) return [];
+      if (!prefix.startsWith(shorterPrefix)) return [];
       const minBytes = Math.max(rule.minBytes, MIN_TRANSITION_BYTES);
       return [
         {
           ...rule,
           prefix,
           minBytes,
-          storageClass: first.AccessTier,
-          afterDays: rule.afterDays + first.Days!,
+          storageClass: firstTiering.AccessTier,
+          afterDays: rule.afterDays + firstTiering.Days!,
         },
       ];
     },
@@ -165,12 +165,12 @@ function getRuleScope(rule: S3Rule, place: string): RuleScope | undefined {
   const { ID: id, Filter: filter } = rule;
   // Older rules, and those of other servers, have the prefix outside the filter.
   const { Prefix: legacyPrefix } = rule as { readonly Prefix?: string };
-  const { And: and } = filter ?? {};
-  if (filter?.Tag !== undefined || (and?.Tags?.length ?? 0) > 0) return undefined;
-  const prefix = and?.Prefix ?? filter?.Prefix ?? legacyPrefix ?? '';
+  const { And: andFilter } = filter ?? {};
+  if (filter?.Tag !== undefined || (andFilter?.Tags?.length ?? 0) > 0) return undefined;
+  const prefix = andFilter?.Prefix ?? filter?.Prefix ?? legacyPrefix ?? '';
   if (!prefix.startsWith(place) && !place.startsWith(prefix)) return undefined;
-  const sizeGreaterThan = and?.ObjectSizeGreaterThan ?? filter?.ObjectSizeGreaterThan;
-  const sizeLessThan = and?.ObjectSizeLessThan ?? filter?.ObjectSizeLessThan;
+  const sizeGreaterThan = andFilter?.ObjectSizeGreaterThan ?? filter?.ObjectSizeGreaterThan;
+  const sizeLessThan = andFilter?.ObjectSizeLessThan ?? filter?.ObjectSizeLessThan;
   return {
     id: id ?? '',
     prefix: prefix.slice(place.length),

@@ -14,23 +14,23 @@ export async function* listObjects(
   prefix: string,
   { signal, after }: ListOptions,
 ): AsyncGenerator<ObjectInfo> {
-  let last: string | undefined;
+  let lastName: string | undefined;
   for await (const page of listObjectPages(s3, prefix, { after }, signal)) {
-    for (const { Key: key, Size: size, LastModified: modified, StorageClass } of page.Contents ?? []) {
-      if (key === undefined || size === undefined || modified === undefined)
+    for (const { Key: key, Size: size, LastModified: modifiedAt, StorageClass } of page.Contents ?? []) {
+      if (key === undefined || size === undefined || modifiedAt === undefined)
         throw badListingError(prefix, 'omits the key, size or time of an object');
       if (!key.startsWith(s3.address.prefix + prefix))
         throw badListingError(prefix, 'contains names outside the prefix');
       const name = key.slice(s3.address.prefix.length);
       // This check also stops a server that returns the same page forever.
-      if (last !== undefined && name <= last) throw badListingError(prefix, 'is not sorted');
-      last = name;
+      if (lastName !== undefined && name <= lastName) throw badListingError(prefix, 'is not sorted');
+      lastName = name;
       // Some servers ignore `StartAfter`.
       if (after !== undefined && name <= after) continue;
       if (name.split('/').every(isNameSegment)) {
         // Some servers list milliseconds, but `stat` can report only whole seconds.
-        modified.setUTCMilliseconds(0);
-        yield { name, size, modified, storageClass: normalizeStorageClass(StorageClass) };
+        modifiedAt.setUTCMilliseconds(0);
+        yield { name, size, modified: modifiedAt, storageClass: normalizeStorageClass(StorageClass) };
       }
     }
   }
@@ -43,14 +43,14 @@ export async function listFolders(
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const folders: string[] = [];
-  let last: string | undefined;
+  let lastName: string | undefined;
   const start = s3.address.prefix + prefix;
   for await (const page of listObjectPages(s3, prefix, { delimiter: '/' }, signal)) {
     for (const { Prefix: folder } of page.CommonPrefixes ?? []) {
       if (folder?.startsWith(start) !== true)
         throw badListingError(prefix, 'contains names outside the prefix');
-      if (last !== undefined && folder <= last) throw badListingError(prefix, 'is not sorted');
-      last = folder;
+      if (lastName !== undefined && folder <= lastName) throw badListingError(prefix, 'is not sorted');
+      lastName = folder;
       const name = folder.slice(start.length, -1);
       if (isNameSegment(name) && folders.push(name) > MAX_FOLDERS)
         throw badListingError(prefix, 'does not end');
@@ -68,7 +68,7 @@ async function* listObjectPages(
 ): AsyncGenerator<ListObjectsV2CommandOutput> {
   let token: string | undefined;
   do {
-    const from = token;
+    const pageToken = token;
     const page = await s3.request(
       prefix === '' ? 'list the objects' : `list ${prefix}`,
       signal,
@@ -81,14 +81,14 @@ async function* listObjectPages(
             MaxKeys: s3.limits.namesPerPage,
             Delimiter: delimiter,
             StartAfter: after && s3.address.prefix + after,
-            ContinuationToken: from,
+            ContinuationToken: pageToken,
           }),
           { abortSignal },
         ),
     );
     yield page;
     token = page.IsTruncated === true ? page.NextContinuationToken : undefined;
-    if (page.IsTruncated === true && (token === undefined || token === from)) {
+    if (page.IsTruncated === true && (token === undefined || token === pageToken)) {
       throw badListingError(prefix, 'has a missing or repeated continuation token');
     }
   } while (token !== undefined);

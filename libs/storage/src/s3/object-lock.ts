@@ -14,7 +14,7 @@ import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
 import { readLockConfiguration, verifyLockEnforcement } from './verify-lock.ts';
 
-export function objectLock(s3: S3Connection): ObjectLock {
+export function createObjectLock(s3: S3Connection): ObjectLock {
   return {
     requestedTerms: s3.address.lock,
 
@@ -64,14 +64,14 @@ async function extendLockOfAllVersions(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const key = s3.address.prefix + name;
-  const request = <T>(work: (abortSignal: AbortSignal) => Promise<T>): Promise<T> =>
+  const sendRequest = <T>(work: (abortSignal: AbortSignal) => Promise<T>): Promise<T> =>
     s3.request(`extend the lock of ${name}`, signal, 0, work);
-  const versions = await request((abortSignal) => listVersionIds(s3, key, abortSignal));
+  const versions = await sendRequest((abortSignal) => listVersionIds(s3, key, abortSignal));
   if (versions.length === 0) {
     throw notFoundError(name);
   }
   for (const version of versions.reverse()) {
-    await request((abortSignal) => extendVersionLock(s3, key, version, until, abortSignal));
+    await sendRequest((abortSignal) => extendVersionLock(s3, key, version, until, abortSignal));
   }
 }
 
@@ -193,8 +193,8 @@ async function resolveRetention(
 
 /** Unknown hold states and modes count as a lock, because treating them as unlocked could lose the object. */
 function toLockState(eventHold = '', mode = '', until: Date | undefined): LockState | undefined {
-  const hold = holdToLockState('event-hold', eventHold);
-  if (hold !== undefined) return hold;
+  const holdState = holdToLockState('event-hold', eventHold);
+  if (holdState !== undefined) return holdState;
   const knownMode = parseLockMode(mode);
   if (mode === '' || (knownMode !== undefined && until === undefined)) return undefined;
   return { mode: knownMode ?? 'unknown', until };

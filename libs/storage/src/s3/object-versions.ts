@@ -10,7 +10,7 @@ import { getHttpStatus } from './s3-error.ts';
 /**
  * Access to overwritten and deleted objects in a versioned bucket. Listing them needs s3:ListBucketVersions.
  */
-export function objectVersions(s3: S3Connection): Required<ObjectVersions> {
+export function createObjectVersions(s3: S3Connection): Required<ObjectVersions> {
   return {
     async list(name, { signal } = {}) {
       assertObjectName(name);
@@ -34,7 +34,7 @@ export function objectVersions(s3: S3Connection): Required<ObjectVersions> {
       } catch (error) {
         if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
         throw new StorageError(error.code, error.message, {
-          advice: `Retrieve it with \`${thawCommand(s3.address, s3.address.prefix + name, version)}\`, and try again when the retrieval has finished, usually some hours later.`,
+          advice: `Retrieve it with \`${buildThawCommand(s3.address, s3.address.prefix + name, version)}\`, and try again when the retrieval has finished, usually some hours later.`,
           cause: error,
         });
       }
@@ -131,7 +131,11 @@ export function isVersioningUnsupported(error: unknown): boolean {
 }
 
 /** Builds the AWS CLI command that retrieves one version of an object for a week. */
-function thawCommand({ bucket, endpoint, region, profile }: S3Address, key: string, version: string): string {
+function buildThawCommand(
+  { bucket, endpoint, region, profile }: S3Address,
+  key: string,
+  version: string,
+): string {
   const options = {
     bucket,
     key,
@@ -143,12 +147,12 @@ function thawCommand({ bucket, endpoint, region, profile }: S3Address, key: stri
   };
   const words = Object.entries(options).flatMap(([name, value]) =>
     // Use `--name=value`, because a version id may start with a dash.
-    value === undefined ? [] : [`--${name}=${shellQuote(value)}`],
+    value === undefined ? [] : [`--${name}=${quoteForShell(value)}`],
   );
   return ['aws s3api restore-object', ...words].join(' ');
 }
 
-function shellQuote(word: string): string {
+function quoteForShell(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
@@ -165,8 +169,8 @@ async function listDeletedObjects(
   options: DeletedListOptions,
 ): Promise<ObjectInfo[]> {
   const start = s3.address.prefix + prefix;
-  const deleted = new Set<string>();
-  const newest = new Map<string, ObjectInfo>();
+  const deletedNames = new Set<string>();
+  const newestVersions = new Map<string, ObjectInfo>();
   let seenCount = 0;
   for await (const page of listVersionPages(s3, start, options)) {
     const pageCount = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
@@ -174,17 +178,17 @@ async function listDeletedObjects(
     if (seenCount > MAX_LISTED || (pageCount === 0 && page.IsTruncated === true))
       throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
     for (const { Key, IsLatest } of page.DeleteMarkers ?? []) {
-      if (IsLatest === true && Key?.startsWith(start) === true) deleted.add(Key);
+      if (IsLatest === true && Key?.startsWith(start) === true) deletedNames.add(Key);
     }
-    for (const { Key, IsLatest, Size: size, LastModified: modified } of page.Versions ?? []) {
+    for (const { Key, IsLatest, Size: size, LastModified: modifiedAt } of page.Versions ?? []) {
       if (IsLatest === true || Key?.startsWith(start) !== true) continue;
-      if (size === undefined || modified === undefined || newest.has(Key)) continue;
+      if (size === undefined || modifiedAt === undefined || newestVersions.has(Key)) continue;
       const name = Key.slice(s3.address.prefix.length);
-      if (name.split('/').every(isNameSegment)) newest.set(Key, { name, size, modified });
+      if (name.split('/').every(isNameSegment)) newestVersions.set(Key, { name, size, modified: modifiedAt });
     }
   }
-  return [...newest]
-    .filter(([key]) => deleted.has(key))
+  return [...newestVersions]
+    .filter(([key]) => deletedNames.has(key))
     .map(([, info]) => info)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -198,9 +202,9 @@ async function* listVersionPages(
     KeyMarker: after === undefined ? undefined : s3.address.prefix + after,
   };
   for (;;) {
-    const from = marker;
+    const pageMarker = marker;
     const page = await s3.request('list deleted objects', signal, 0, async (abortSignal) => {
-      const ask = new ListObjectVersionsCommand({ Bucket: s3.address.bucket, Prefix: start, ...from });
+      const ask = new ListObjectVersionsCommand({ Bucket: s3.address.bucket, Prefix: start, ...pageMarker });
       try {
         return await s3.client.send(ask, { abortSignal });
       } catch (error) {
@@ -214,7 +218,8 @@ async function* listVersionPages(
     marker = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
     const advances =
       marker.KeyMarker !== undefined &&
-      (marker.KeyMarker > (from.KeyMarker ?? '') || marker.VersionIdMarker !== from.VersionIdMarker);
+      (marker.KeyMarker > (pageMarker.KeyMarker ?? '') ||
+        marker.VersionIdMarker !== pageMarker.VersionIdMarker);
     if (!advances)
       throw badListingError(
         `below ${JSON.stringify(start)}`,

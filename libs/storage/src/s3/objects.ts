@@ -29,15 +29,15 @@ export async function statObject(
   return s3.request(`stat ${name}`, signal, 0, async (abortSignal) => {
     const answer = await headObject(s3, s3.address.prefix + name, undefined, abortSignal);
     if (answer === undefined) return undefined;
-    const { ContentLength: size, LastModified: modified, StorageClass: storageClass } = answer;
-    if (size === undefined || modified === undefined) {
+    const { ContentLength: size, LastModified: modifiedAt, StorageClass: storageClass } = answer;
+    if (size === undefined || modifiedAt === undefined) {
       throw new StorageError(
         'storage.bad-answer',
         `The server did not report the size or modification time of ${name}.`,
         { advice: 'Check that the endpoint is an S3 server.' },
       );
     }
-    return { name, size, modified, storageClass: normalizeStorageClass(storageClass) };
+    return { name, size, modified: modifiedAt, storageClass: normalizeStorageClass(storageClass) };
   });
 }
 

@@ -21,7 +21,7 @@ export function trackPermissions(client: S3Client): void {
         try {
           return await next(args);
         } catch (error) {
-          if (isError(error)) permissionsByError.set(error, namePermissions(commandName, args.input));
+          if (isError(error)) permissionsByError.set(error, describePermissions(commandName, args.input));
           throw error;
         }
       },
@@ -34,7 +34,7 @@ export function findRequiredPermissions(error: Error): string | undefined {
   return permissionsByError.get(error);
 }
 
-function namePermissions(commandName: string, input: object): string {
+function describePermissions(commandName: string, input: object): string {
   const command = commandName.replace(/Command$/, '');
   const action = ACTIONS[command] ?? command;
   const { VersionId: version, ObjectLockMode: lockMode } = input as Record<string, unknown>;

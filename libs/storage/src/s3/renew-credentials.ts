@@ -34,9 +34,9 @@ export function renewRejectedCredentials(client: S3Client): void {
       } catch (error) {
         if (!shouldRenew(error)) throw error;
         renewal ??= client.config.credentials({ forceRefresh: true }).finally(() => (renewal = undefined));
-        const current = await renewal;
+        const currentRenewal = await renewal;
         const fields = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
-        if (fields.every((field) => current[field] === usedCredentials[field])) throw error;
+        if (fields.every((field) => currentRenewal[field] === usedCredentials[field])) throw error;
         return next(args);
       }
     },

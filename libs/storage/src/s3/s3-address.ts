@@ -1,9 +1,9 @@
 import {
-  canonicalAddress,
+  buildCanonicalAddress,
   hasDotSegment,
   parseLockTerms,
   readParameters,
-  addressErrorFactory,
+  createAddressErrorFactory,
 } from '../addresses.ts';
 import { type LockTerms } from '../storage.ts';
 
@@ -49,7 +49,7 @@ const PARAMETERS = [
 ] as const;
 type Parameter = (typeof PARAMETERS)[number];
 
-const bad = addressErrorFactory('s3://bucket/prefix?region=eu-central-1');
+const bad = createAddressErrorFactory('s3://bucket/prefix?region=eu-central-1');
 
 /** Allows AWS's current bucket names and the older forms that other servers still accept. */
 const bucketPattern = /^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$/i;
@@ -94,7 +94,7 @@ export function parseS3Address(text: string): S3Address {
     encryption: parseEncryption(getParameter('sse'), getParameter('kms-key')),
     chunkClass: parseChunkClass(getParameter('chunk-class')),
     lock: parseLockTerms(getParameter('lock'), bad),
-    url: canonicalAddress(
+    url: buildCanonicalAddress(
       `s3://${bucket}/${prefix.replace(/\/$/, '')}`,
       Object.fromEntries(PARAMETERS.map((name) => [name, getParameter(name)])),
     ),

@@ -58,9 +58,9 @@ export function connectS3(
   trackPermissions(client);
   renewRejectedCredentials(client);
   const comparesBy = addMd5Fallback(client);
-  const place = trackActualEndpoint(client, address);
+  const actualEndpoint = trackActualEndpoint(client, address);
   const describeCurrentLocation = (): string =>
-    describeLocation(address, place.isOverridden ? place.endpoint : undefined);
+    describeLocation(address, actualEndpoint.isOverridden ? actualEndpoint.endpoint : undefined);
   const request = createBoundedRequestRunner(limits, describeCurrentLocation, (error, operation) =>
     translateS3Error(error, operation, address, describeCurrentLocation()),
   );
@@ -70,10 +70,10 @@ export function connectS3(
     limits,
     server: {
       get endpoint() {
-        return place.endpoint;
+        return actualEndpoint.endpoint;
       },
       get isOverridden() {
-        return place.isOverridden;
+        return actualEndpoint.isOverridden;
       },
       get comparesBy() {
         return comparesBy();
@@ -137,10 +137,10 @@ function resolveRegion(
       }
     },
     learnFrom(error) {
-      const right = guess === undefined ? undefined : findCorrectRegion(error);
-      if (right === undefined) return false;
+      const correctRegion = guess === undefined ? undefined : findCorrectRegion(error);
+      if (correctRegion === undefined) return false;
       // A concurrent request may already have set this, but this request still needs a retry.
-      guess = right;
+      guess = correctRegion;
       return true;
     },
   };

@@ -250,14 +250,14 @@ function classifyRegionError(error: Error): ErrorDescription | undefined {
     'TemporaryRedirect',
   ];
   if (!wrongRegionCodes.includes(error.name) && getHttpStatus(error) !== 301) return undefined;
-  const right = findCorrectRegion(error);
+  const correctRegion = findCorrectRegion(error);
   return {
     code: 'storage.wrong-region',
     problem: 'the bucket is in another region',
     advice:
-      right === undefined
+      correctRegion === undefined
         ? 'Give its region in the address: ?region=…'
-        : `Give its region in the address: ?region=${right}`,
+        : `Give its region in the address: ?region=${correctRegion}`,
   };
 }
 

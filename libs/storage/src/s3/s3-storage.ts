@@ -9,8 +9,8 @@ import { deleteObject } from './delete-object.ts';
 import { lifecycleRules } from './lifecycle-rules.ts';
 import { listFolders, listObjects } from './list-objects.ts';
 import { readAwsProfile } from './aws-profile.ts';
-import { objectLock } from './object-lock.ts';
-import { objectVersions } from './object-versions.ts';
+import { createObjectLock } from './object-lock.ts';
+import { createObjectVersions } from './object-versions.ts';
 import { getObject, statObject } from './objects.ts';
 import { probeServer } from './probe-server.ts';
 import { putObject, type ServerTraits } from './put-object.ts';
@@ -30,7 +30,7 @@ export async function openS3(url: string, { s3Credentials, create }: OpenOptions
       const prefix = `${address.prefix}.init-probe-${randomBytes(8).toString('hex')}/`;
       const limits = { ...s3.limits, namesPerPage: 3 };
       await probeServer(
-        s3Storage({ ...s3, limits, address: { ...address, prefix, lock: undefined } }),
+        createS3Storage({ ...s3, limits, address: { ...address, prefix, lock: undefined } }),
         address.url,
       );
     }
@@ -38,11 +38,11 @@ export async function openS3(url: string, { s3Credentials, create }: OpenOptions
     s3.close();
     throw error;
   }
-  return s3Storage(s3);
+  return createS3Storage(s3);
 }
 
 /** Creates a storage that keeps its objects under a prefix of a bucket. */
-export function s3Storage(s3: S3Connection): Storage {
+export function createS3Storage(s3: S3Connection): Storage {
   const traits: ServerTraits = { putsIfAbsent: undefined, keepsVersions: undefined };
   return withCloseGuard({
     url: s3.address.url,
@@ -55,8 +55,8 @@ export function s3Storage(s3: S3Connection): Storage {
     },
     server: s3.server,
     cold: createColdStorageAccess(s3),
-    lock: objectLock(s3),
-    versions: objectVersions(s3),
+    lock: createObjectLock(s3),
+    versions: createObjectVersions(s3),
     lifecycle: lifecycleRules(s3),
 
     async put(name, parts, { signal } = {}) {

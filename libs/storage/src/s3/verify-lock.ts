@@ -109,11 +109,11 @@ export async function readLockConfiguration(
     );
     const {
       Mode: mode,
-      DefaultEventHold: hold,
+      DefaultEventHold: eventHold,
       ...retention
     } = lockConfiguration?.Rule?.DefaultRetention ?? {};
     // For an event hold, the period is how long objects stay locked after the hold is released.
-    const { Days: days, Years: years } = hold ?? retention;
+    const { Days: days, Years: years } = eventHold ?? retention;
     const knownMode = parseLockMode(mode);
     return {
       enabled: lockConfiguration?.ObjectLockEnabled === 'Enabled',

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import ssh2, { type AnyAuthMethod } from 'ssh2';
-import { homeFolder } from '../home-folder.ts';
+import { getHomeFolder } from '../home-folder.ts';
 import { StorageError } from '../storage-error.ts';
 import { type SftpAddress } from './sftp-address.ts';
 
@@ -23,25 +23,26 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
     address.passphraseFile === undefined ? undefined : await readSecret(address.passphraseFile);
   for (const file of address.identityFiles)
     methods.push({ type: 'publickey', username, ...(await readPrivateKey(file, passphrase)) });
-  let unusable: StorageError | undefined;
+  let keyError: StorageError | undefined;
   /** Skips keys that cannot be used, such as one whose passphrase was not given: the agent may have it. */
   async function offerKeys(files: readonly string[]): Promise<void> {
     for (const file of files.filter((each) => existsSync(each))) {
       try {
         methods.push({ type: 'publickey', username, ...(await readPrivateKey(file, passphrase)) });
       } catch (error) {
-        unusable ??= error as StorageError;
+        keyError ??= error as StorageError;
       }
     }
   }
   if (address.identityFiles.length === 0 && address.passwordFile === undefined) {
-    const configured = address.sshConfig?.identityFiles ?? [];
-    await offerKeys(configured);
+    const configuredFiles = address.sshConfig?.identityFiles ?? [];
+    await offerKeys(configuredFiles);
     const agent = address.sshConfig?.agent ?? process.env['SSH_AUTH_SOCK'] ?? '';
     if (agent !== '' && agent !== 'none') methods.push({ type: 'agent', username, agent });
-    const home = homeFolder();
-    const defaults = home === undefined ? [] : DEFAULT_KEYS.map((name) => path.join(home, '.ssh', name));
-    await offerKeys(defaults.filter((file) => !configured.includes(file)));
+    const homePath = getHomeFolder();
+    const defaults =
+      homePath === undefined ? [] : DEFAULT_KEYS.map((name) => path.join(homePath, '.ssh', name));
+    await offerKeys(defaults.filter((file) => !configuredFiles.includes(file)));
   }
   if (address.passwordFile !== undefined) {
     const password = await readSecret(address.passwordFile);
@@ -56,7 +57,7 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
     });
   }
   if (methods.length === 0) {
-    if (unusable !== undefined) throw unusable;
+    if (keyError !== undefined) throw keyError;
     throw new StorageError(
       'storage.bad-credentials',
       `No SSH key or password is available for ${address.url}.`,
@@ -73,22 +74,23 @@ async function readPrivateKey(
   passphrase: string | undefined,
 ): Promise<{ key: string; passphrase?: string }> {
   const text = await readText(file);
-  const parsed = ssh2.utils.parseKey(text, passphrase);
-  if (!(parsed instanceof Error)) return passphrase === undefined ? { key: text } : { key: text, passphrase };
-  const isEncrypted = /passphrase|encrypted|integrity|bad decrypt/i.test(parsed.message);
+  const parsedKey = ssh2.utils.parseKey(text, passphrase);
+  if (!(parsedKey instanceof Error))
+    return passphrase === undefined ? { key: text } : { key: text, passphrase };
+  const isEncrypted = /passphrase|encrypted|integrity|bad decrypt/i.test(parsedKey.message);
   throw new StorageError(
     'storage.bad-credentials',
     isEncrypted
       ? `The key in ${file} cannot be decrypted: its passphrase is ${passphrase === undefined ? 'missing' : 'wrong'}.`
       : `The file ${file} contains no usable private key.`,
     {
-      advice: isEncrypted ? passphraseAdvice(passphrase) : 'Use one made by ssh-keygen.',
-      cause: parsed,
+      advice: isEncrypted ? formatPassphraseAdvice(passphrase) : 'Use one made by ssh-keygen.',
+      cause: parsedKey,
     },
   );
 }
 
-function passphraseAdvice(passphrase: string | undefined): string {
+function formatPassphraseAdvice(passphrase: string | undefined): string {
   return passphrase === undefined
     ? 'Give its passphrase with ?passphrase-file=FILE.'
     : [

@@ -22,12 +22,12 @@ export interface ConnectionPool {
 
 export function createConnectionPool(connect: () => Promise<SftpConnection>): ConnectionPool {
   let connections: SftpConnection[] = [];
-  let connecting: Promise<SftpConnection> | undefined;
+  let connectPromise: Promise<SftpConnection> | undefined;
   let pausedUntil = 0;
-  let closed = false;
+  let isClosed = false;
 
   function addConnection(connection: SftpConnection): SftpConnection {
-    if (closed) {
+    if (isClosed) {
       connection.close();
       throw systemError('ENOTCONN', 'connect');
     }
@@ -36,17 +36,17 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
   }
 
   function connectOnce(): Promise<SftpConnection> {
-    connecting ??= connect()
+    connectPromise ??= connect()
       .then(addConnection, (error: unknown) => {
         pausedUntil = performance.now() + GROW_PAUSE_MS;
         throw error;
       })
-      .finally(() => (connecting = undefined));
-    return connecting;
+      .finally(() => (connectPromise = undefined));
+    return connectPromise;
   }
 
   /** Opens another connection in the background. The current request does not wait for it. */
-  function grow(): void {
+  function growPool(): void {
     if (connections.length >= MAX_CONNECTIONS || performance.now() < pausedUntil) return;
     // Some servers allow fewer connections. The existing ones then do all the work.
     connectOnce().catch(() => undefined);
@@ -54,21 +54,21 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
 
   return {
     async take() {
-      if (closed) throw systemError('ENOTCONN', 'connect');
+      if (isClosed) throw systemError('ENOTCONN', 'connect');
       connections = connections.filter(({ isOpen }) => isOpen);
-      const idlest = connections.reduce<SftpConnection | undefined>(
+      const leastBusyConnection = connections.reduce<SftpConnection | undefined>(
         (a, b) => (a !== undefined && a.busy <= b.busy ? a : b),
         undefined,
       );
-      if (idlest === undefined) return connectOnce();
-      if (idlest.busy >= BUSY_THRESHOLD) grow();
-      return idlest;
+      if (leastBusyConnection === undefined) return connectOnce();
+      if (leastBusyConnection.busy >= BUSY_THRESHOLD) growPool();
+      return leastBusyConnection;
     },
     async close() {
-      closed = true;
+      isClosed = true;
       for (const connection of connections) connection.close();
       // A pending connection closes itself in `addConnection`. Wait for that, or it would keep the process alive.
-      await connecting?.catch(() => undefined);
+      await connectPromise?.catch(() => undefined);
     },
   };
 }

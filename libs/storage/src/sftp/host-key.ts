@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createHash, createHmac } from 'node:crypto';
 import { decodeText } from '@etcd-kloset/errors';
-import { homeFolder } from '../home-folder.ts';
+import { getHomeFolder } from '../home-folder.ts';
 import { StorageError } from '../storage-error.ts';
 import { type SftpAddress } from './sftp-address.ts';
 
@@ -20,11 +20,11 @@ interface HostCheck {
  * @throws StorageError `storage.host-key` if a known_hosts file cannot be read
  */
 export async function createHostKeyCheck(address: SftpAddress): Promise<HostCheck> {
-  if (address.fingerprint !== undefined) return pinnedHostCheck(address, address.fingerprint);
-  const home = homeFolder();
+  if (address.fingerprint !== undefined) return createPinnedHostCheck(address, address.fingerprint);
+  const homePath = getHomeFolder();
   const { knownHostsFiles = [], hostKeyAlias } = address.sshConfig ?? {};
   const defaultFiles = [
-    ...(home === undefined ? [] : [path.join(home, '.ssh', 'known_hosts')]),
+    ...(homePath === undefined ? [] : [path.join(homePath, '.ssh', 'known_hosts')]),
     '/etc/ssh/ssh_known_hosts',
   ];
   const files =
@@ -39,12 +39,12 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
     if (hostKeyAlias !== undefined) knownKeyLists.push(knownKeys(text, hostKeyAlias, 22));
   }
   const trustedKeys = knownKeyLists.flatMap((each) => each.trusted);
-  const revoked = knownKeyLists.flatMap((each) => each.revoked);
+  const revokedKeys = knownKeyLists.flatMap((each) => each.revoked);
   const algorithms = [...new Set(trustedKeys.flatMap((key) => algorithmsForKeyType(readKeyType(key))))];
   return {
     algorithms: algorithms.length === 0 ? undefined : algorithms,
     refusal(key) {
-      if (revoked.some((each) => each.equals(key)))
+      if (revokedKeys.some((each) => each.equals(key)))
         return untrustedHostError(
           address,
           `its key ${formatFingerprint(key)} is revoked`,
@@ -66,7 +66,7 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
   };
 }
 
-function pinnedHostCheck(address: SftpAddress, fingerprint: string): HostCheck {
+function createPinnedHostCheck(address: SftpAddress, fingerprint: string): HostCheck {
   return {
     algorithms: undefined,
     refusal: (key) =>
@@ -119,7 +119,7 @@ export function knownKeys(text: string, host: string, port: number): KnownKeys {
 
 function findKeys(text: string, name: string): KnownKeys {
   const trustedKeys: Buffer[] = [];
-  const revoked: Buffer[] = [];
+  const revokedKeys: Buffer[] = [];
   for (const line of text.split('\n')) {
     const words = line.trim().split(/\s+/);
     if (words[0] === '' || words[0]!.startsWith('#')) continue;
@@ -129,9 +129,9 @@ function findKeys(text: string, name: string): KnownKeys {
       continue;
     // Host certificates are not supported, so `@cert-authority` lines are ignored.
     if (marker === undefined) trustedKeys.push(Buffer.from(key, 'base64'));
-    else if (marker === '@revoked') revoked.push(Buffer.from(key, 'base64'));
+    else if (marker === '@revoked') revokedKeys.push(Buffer.from(key, 'base64'));
   }
-  return { trusted: trustedKeys, revoked };
+  return { trusted: trustedKeys, revoked: revokedKeys };
 }
 
 function matchesHostPattern(hosts: string, name: string): boolean {
@@ -144,18 +144,18 @@ function matchesHostPattern(hosts: string, name: string): boolean {
     );
   }
   let isFound = false;
-  for (const each of hosts.toLowerCase().split(',')) {
-    const negated = each.startsWith('!');
-    if (!globToRegExp(negated ? each.slice(1) : each).test(name)) continue;
-    if (negated) return false;
+  for (const hostPattern of hosts.toLowerCase().split(',')) {
+    const isNegated = hostPattern.startsWith('!');
+    if (!globToRegExp(isNegated ? hostPattern.slice(1) : hostPattern).test(name)) continue;
+    if (isNegated) return false;
     isFound = true;
   }
   return isFound;
 }
 
 function globToRegExp(pattern: string): RegExp {
-  const escaped = pattern.replace(/[.+^${}()|[\]\\]/g, '\\$&');
-  return new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`);
+  const escapedPattern = pattern.replace(/[.+^${}()|[\]\\]/g, '\\$&');
+  return new RegExp(`^${escapedPattern.replaceAll('*', '.*').replaceAll('?', '.')}$`);
 }
 
 /** Formats a key's fingerprint as `ssh-keygen -l` prints it. */

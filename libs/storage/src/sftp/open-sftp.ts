@@ -6,7 +6,7 @@ import { createConnectionPool } from './connection-pool.ts';
 import { resolveSftpAddress } from './sftp-address.ts';
 import { runOperation } from './requests.ts';
 import { connectSftp, type SftpConnection, type SftpLimits, DEFAULT_LIMITS } from './sftp-connection.ts';
-import { sftpDisk } from './sftp-disk.ts';
+import { createSftpDisk } from './sftp-disk.ts';
 
 /** Opens a folder on an SFTP server. With `create`, the folder and its parents are created. */
 export async function openSftp(
@@ -14,11 +14,11 @@ export async function openSftp(
   options: OpenOptions,
   limits: SftpLimits = DEFAULT_LIMITS,
 ): Promise<Storage> {
-  const address = await resolveSftpAddress(url, localUserName());
+  const address = await resolveSftpAddress(url, getLocalUserName());
   const pool = createConnectionPool(() => connectSftp(address, limits));
   try {
     const root = await resolveRoot(address.path, await pool.take());
-    const storage = await openLocal(root, options, sftpDisk(pool, limits), address.url);
+    const storage = await openLocal(root, options, createSftpDisk(pool, limits), address.url);
     return {
       ...storage,
       async close() {
@@ -40,7 +40,7 @@ function addSshConfigHintToError(error: unknown, caveat: string | undefined): un
 }
 
 /** Returns the local user name, or an empty string if the user id has none, as in many containers. */
-function localUserName(): string {
+function getLocalUserName(): string {
   try {
     return userInfo().username;
   } catch {
@@ -51,12 +51,12 @@ function localUserName(): string {
 /** @param path an absolute path, or one relative to the login folder such as `~/backups` */
 async function resolveRoot(path: string, connection: SftpConnection): Promise<string> {
   if (!path.startsWith('~/')) return path;
-  const home = await runOperation(connection, 'realpath', (client) => client.cwd());
+  const homePath = await runOperation(connection, 'realpath', (client) => client.cwd());
   // The library returns an empty path when the server has no such folder. The store must not end up below / then.
-  if (home === '') {
+  if (homePath === '') {
     throw new StorageError('storage.missing', "The user's home folder does not exist on the SFTP server.", {
       advice: 'Give the absolute path of the store, without /~/.',
     });
   }
-  return `${home.replace(/\/$/, '')}/${path.slice(2)}`;
+  return `${homePath.replace(/\/$/, '')}/${path.slice(2)}`;
 }

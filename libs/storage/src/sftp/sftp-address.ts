@@ -1,4 +1,4 @@
-import { hasDotSegment, readParameters, addressErrorFactory } from '../addresses.ts';
+import { hasDotSegment, readParameters, createAddressErrorFactory } from '../addresses.ts';
 import { readSshConfig, type SshHostConfig } from './ssh-config.ts';
 
 /** A parsed `sftp://` address, including the settings for authentication and host verification. */
@@ -27,7 +27,7 @@ export interface SftpAddress {
 
 const PARAMETERS = ['identity', 'passphrase-file', 'password-file', 'known-hosts', 'fingerprint'] as const;
 
-const bad = addressErrorFactory('sftp://user@host:22/srv/backups');
+const bad = createAddressErrorFactory('sftp://user@host:22/srv/backups');
 
 /**
  * Reads `sftp://user@host:port/path?identity=FILE&passphrase-file=FILE&password-file=FILE&known-hosts=FILE&fingerprint=SHA256:…`.
@@ -74,14 +74,24 @@ export function parseSftpAddress(text: string, userName: string): SftpAddress {
  * address names the real server instead of an alias, because it is also shown for use on other machines.
  */
 export async function resolveSftpAddress(text: string, localUser: string): Promise<SftpAddress> {
-  const parsed = parseSftpAddress(text, localUser);
+  const parsedAddress = parseSftpAddress(text, localUser);
   const url = new URL(text);
-  const target = { host: parsed.host, user: decodeURIComponent(url.username), port: url.port };
+  const target = { host: parsedAddress.host, user: decodeURIComponent(url.username), port: url.port };
   const sshConfig = await readSshConfig(target, localUser);
-  const { user = parsed.user, port = parsed.port } = sshConfig;
+  const { user = parsedAddress.user, port = parsedAddress.port } = sshConfig;
   // ssh prints host names in lower case. A known store is recognised by its canonical address, so the spelling must stay.
-  const host = sshConfig.host === parsed.host.toLowerCase() ? parsed.host : (sshConfig.host ?? parsed.host);
-  return { ...parsed, user, host, port, sshConfig, url: formatUrl({ user, host, port, path: parsed.path }) };
+  const host =
+    sshConfig.host === parsedAddress.host.toLowerCase()
+      ? parsedAddress.host
+      : (sshConfig.host ?? parsedAddress.host);
+  return {
+    ...parsedAddress,
+    user,
+    host,
+    port,
+    sshConfig,
+    url: formatUrl({ user, host, port, path: parsedAddress.path }),
+  };
 }
 
 function formatUrl({ user, host, port, path }: Pick<SftpAddress, 'user' | 'host' | 'port' | 'path'>): string {
@@ -97,8 +107,8 @@ function parsePath({ pathname }: URL): string {
     throw bad('its path cannot be decoded');
   }
   if (path.includes('\0')) throw bad('its path has a zero byte in it');
-  const trimmed = path.replace(/\/+/g, '/').replace(/\/$/, '');
-  if (trimmed === '' || trimmed === '/~') throw bad('it names no folder');
-  if (trimmed.split('/').some((segment) => segment === '..')) throw bad('its path contains ..');
-  return trimmed.startsWith('/~/') ? trimmed.slice(1) : trimmed;
+  const trimmedPath = path.replace(/\/+/g, '/').replace(/\/$/, '');
+  if (trimmedPath === '' || trimmedPath === '/~') throw bad('it names no folder');
+  if (trimmedPath.split('/').some((segment) => segment === '..')) throw bad('its path contains ..');
+  return trimmedPath.startsWith('/~/') ? trimmedPath.slice(1) : trimmedPath;
 }

@@ -78,11 +78,11 @@ export async function connectSftp(
   // has ended.
   const socket = new Socket();
   const pendingRejections = new Set<(error: Error) => void>();
-  let open = true;
+  let isOpen = true;
   let silence: NodeJS.Timeout | undefined;
 
   const markConnectionLost = (code: string): void => {
-    open = false;
+    isOpen = false;
     clearTimeout(silence);
     socket.destroy();
     for (const fail of [...pendingRejections]) fail(systemError(code, 'sftp'));
@@ -102,31 +102,31 @@ export async function connectSftp(
     call: string,
     work: (sftp: SFTPWrapper, done: (error: Error | null | undefined, result?: T) => void) => void,
   ): Promise<T> {
-    if (!open) return Promise.reject(systemError('ECONNRESET', call));
+    if (!isOpen) return Promise.reject(systemError('ECONNRESET', call));
     return new Promise<T>((resolve, reject) => {
-      const fail = (error: Error): void => {
-        pendingRejections.delete(fail);
+      const rejectRequest = (error: Error): void => {
+        pendingRejections.delete(rejectRequest);
         reject(error);
       };
-      pendingRejections.add(fail);
+      pendingRejections.add(rejectRequest);
       if (pendingRejections.size === 1) restartSilenceTimer();
       try {
         work(sftp, (error, result) => {
-          pendingRejections.delete(fail);
-          if (open) restartSilenceTimer();
+          pendingRejections.delete(rejectRequest);
+          if (isOpen) restartSilenceTimer();
           if (error) reject(error);
           else resolve(result as T);
         });
       } catch (error) {
         // ssh2 throws synchronously if the channel has just closed.
-        fail(open ? (error as Error) : systemError('ECONNRESET', call));
+        rejectRequest(isOpen ? (error as Error) : systemError('ECONNRESET', call));
       }
     });
   }
 
   return {
     get isOpen() {
-      return open;
+      return isOpen;
     },
     get busy() {
       return pendingRejections.size;
@@ -168,14 +168,14 @@ async function openChannel(
   let agent: Error | undefined;
   let connectTimer: NodeJS.Timeout | undefined;
   return new Promise<SFTPWrapper>((resolve, reject) => {
-    const fail = (failure: ConnectFailure): void => {
+    const failConnection = (failure: ConnectFailure): void => {
       lose('ECONNRESET');
       reject(refusal ?? toConnectError(failure, address, agent));
     };
     // The library's own timeout ends after authentication, but SFTP may still never start.
-    connectTimer = setTimeout(() => fail(systemError('ETIMEDOUT', 'connect')), limits.connectMs);
+    connectTimer = setTimeout(() => failConnection(systemError('ETIMEDOUT', 'connect')), limits.connectMs);
     socket.connect({ host: address.host, port: address.port });
-    const connecting = client.connect({
+    const connectPromise = client.connect({
       sock: socket,
       username: address.user,
       authHandler,
@@ -193,15 +193,15 @@ async function openChannel(
     // It also drops the `level` that tells a refused sign-in from a network failure.
     ssh.removeAllListeners('error').on('error', (error: ConnectFailure) => {
       if (error.level === 'agent') agent = error;
-      else fail(error);
+      else failConnection(error);
     });
     for (const event of ['end', 'close'])
-      client.on(event, () => fail(new Error('the connection was closed')));
+      client.on(event, () => failConnection(new Error('the connection was closed')));
     let isSignedIn = false;
     ssh.on('ready', () => (isSignedIn = true));
     // Disable Nagle's algorithm, which would delay each small request by 40 ms.
     ssh.setNoDelay(true);
-    connecting.then(
+    connectPromise.then(
       (channel) => {
         channel.on('close', () => lose('ECONNRESET'));
         // The channel emits an error for malformed packets.
@@ -227,12 +227,12 @@ type ConnectFailure = Error & { readonly level?: string; readonly code?: string 
 
 /** @param agent the error from the SSH agent, if it failed */
 function toConnectError(error: ConnectFailure, address: SftpAddress, agent: Error | undefined): StorageError {
-  const where = `${address.host}:${address.port}`;
+  const hostAndPort = `${address.host}:${address.port}`;
   const tooMany = /too many authentication/i.test(error.message);
   if (error.level === 'client-authentication' || tooMany) {
     return new StorageError(
       'storage.bad-credentials',
-      `The server ${where} rejected the login of ${address.user}: ${describeLoginFailure(address, tooMany, agent)}.`,
+      `The server ${hostAndPort} rejected the login of ${address.user}: ${describeLoginFailure(address, tooMany, agent)}.`,
       {
         advice: tooMany
           ? 'Select the right key with ?identity=FILE.'
@@ -244,7 +244,7 @@ function toConnectError(error: ConnectFailure, address: SftpAddress, agent: Erro
   const handshake = error.level === 'handshake' || /no matching|host key/i.test(error.message);
   return new StorageError(
     'storage.unreachable',
-    `Could not connect to the server ${where}: ${describeReason(error)}.`,
+    `Could not connect to the server ${hostAndPort}: ${describeReason(error)}.`,
     {
       advice: handshake
         ? 'Its algorithms may be too old, or its host key types may differ from those in known_hosts.'
@@ -266,11 +266,11 @@ function toConnectError(error: ConnectFailure, address: SftpAddress, agent: Erro
 function describeLoginFailure(address: SftpAddress, tooMany: boolean, agent: Error | undefined): string {
   if (tooMany) return 'too many keys were tried';
   if (address.passwordFile !== undefined) return `it does not accept the password in ${address.passwordFile}`;
-  const offered =
+  const rejectedKeysText =
     address.identityFiles.length === 0
       ? "it accepts none of the agent's keys or the default keys"
       : `it does not accept the key in ${address.identityFiles.join(' or ')}`;
-  return agent === undefined ? offered : `${offered} (and the agent: ${agent.message})`;
+  return agent === undefined ? rejectedKeysText : `${rejectedKeysText} (and the agent: ${agent.message})`;
 }
 
 /** @param cause the error that prevented SFTP from starting after a successful login */

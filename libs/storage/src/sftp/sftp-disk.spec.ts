@@ -1,5 +1,5 @@
 import { type ConnectionPool } from './connection-pool.ts';
-import { readFileSystemId, sftpDisk, diagnoseWriteFailure } from './sftp-disk.ts';
+import { readFileSystemId, createSftpDisk, diagnoseWriteFailure } from './sftp-disk.ts';
 import { type SftpConnection } from './sftp-connection.ts';
 
 /** @param answer returns the result of a call, or an error to reject it with */
@@ -67,7 +67,7 @@ describe('a link that is denied', () => {
       return ++asked === 1 || !links ? PERMISSION_DENIED : undefined;
     });
     const pool = { take: () => Promise.resolve(connection) } as unknown as ConnectionPool;
-    return sftpDisk(pool).link('/srv/.tmp/a', '/srv/a');
+    return createSftpDisk(pool).link('/srv/.tmp/a', '/srv/a');
   };
 
   it('is distinguished from a file system without links, such as FAT', async () => {

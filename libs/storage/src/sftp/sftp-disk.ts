@@ -17,7 +17,7 @@ import {
   sendRequest,
   toStats,
 } from './requests.ts';
-import { sftpFile } from './sftp-file.ts';
+import { createSftpFile } from './sftp-file.ts';
 import { StorageError } from '../storage-error.ts';
 
 /**
@@ -27,7 +27,7 @@ import { StorageError } from '../storage-error.ts';
  * SFTP 3 reports most failures with one generic status. Where the cause matters, further requests check
  * whether the name is taken or the disk is full.
  */
-export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAULT_LIMITS): Disk {
+export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAULT_LIMITS): Disk {
   /** How the server's rename treats an existing target. It is only tested if the server has no hard links. */
   let renames: 'safe' | 'unknown' | 'overwrites' = 'unknown';
 
@@ -91,7 +91,7 @@ export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAUL
           const handle = await connection.request<Buffer>('open', (sftp, done) =>
             sftp.open(path, 'wx', { mode: 0o600 }, done as never),
           );
-          return sftpFile(connection, handle, undefined, (error) =>
+          return createSftpFile(connection, handle, undefined, (error) =>
             diagnoseWriteFailure(connection, path, 'write', error),
           );
         } catch (error) {
@@ -103,12 +103,12 @@ export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAUL
       withConnection(async (connection) => {
         // Send lstat and open in one round trip. The server runs lstat first, so it cannot describe a newer
         // file.
-        const statting = lstatIfExists(connection, path);
-        const opening = connection.request<Buffer>('open', (sftp, done) =>
+        const statPromise = lstatIfExists(connection, path);
+        const openPromise = connection.request<Buffer>('open', (sftp, done) =>
           sftp.open(path, 'r', done as never),
         );
-        opening.catch(() => undefined);
-        const stats = await statting;
+        openPromise.catch(() => undefined);
+        const stats = await statPromise;
         if (stats === undefined) throw systemError('ENOENT', 'open');
         if (!stats.isFile()) {
           // Drop the connection: the open may have followed a link, or may block on a pipe and hold up all
@@ -116,10 +116,10 @@ export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAUL
           connection.close();
           throw systemError(stats.isSymbolicLink() ? 'ELOOP' : 'ENXIO', 'open');
         }
-        const handle = await opening.catch((error: unknown) => {
+        const handle = await openPromise.catch((error: unknown) => {
           throw toSystemError(error, 'open');
         });
-        return sftpFile(connection, handle, toStats(stats, NaN));
+        return createSftpFile(connection, handle, toStats(stats, NaN));
       }),
 
     link: (existing, path) =>
@@ -187,7 +187,7 @@ async function readFolder(
 ): Promise<{ name: string; stats: Stats }[]> {
   const handle = await sendRequest<Buffer>(connection, 'opendir', (sftp, done) => sftp.opendir(path, done));
   const requestNextEntries = (): Promise<FileEntryWithStats[]> => {
-    const pendingEntries = nextEntries(connection, handle);
+    const pendingEntries = readNextEntries(connection, handle);
     // Avoid an unhandled rejection if this read-ahead is never awaited.
     pendingEntries.catch(() => undefined);
     return pendingEntries;
@@ -220,7 +220,7 @@ async function readFolder(
   }
 }
 
-async function nextEntries(connection: SftpConnection, handle: Buffer): Promise<FileEntryWithStats[]> {
+async function readNextEntries(connection: SftpConnection, handle: Buffer): Promise<FileEntryWithStats[]> {
   return sendRequest<FileEntryWithStats[]>(connection, 'readdir', (sftp, done) => {
     sftp.readdir(handle, (error: Error | undefined, list: FileEntryWithStats[]) => {
       if (isEndOfFile(error)) done(undefined, []);

@@ -35,14 +35,14 @@ const MAX_PENDING_WRITES = 32;
  * @param knownStats the metadata of a file opened for reading; it stays valid because objects never change
  * @param diagnoseWriteFailure explains a failed write; absent for a file opened for reading
  */
-export function sftpFile(
+export function createSftpFile(
   connection: SftpConnection,
   handle: Buffer,
   knownStats: Stats | undefined,
   diagnoseWriteFailure?: (error: unknown) => Promise<NodeJS.ErrnoException | undefined>,
 ): DiskFile {
   let position = 0;
-  let closed = false;
+  let isClosed = false;
   /** True if a failure to close cannot lose data, because the file is only read or is fully flushed. */
   let isSettled = knownStats !== undefined;
   let changingMode: Promise<unknown> | undefined;
@@ -54,15 +54,16 @@ export function sftpFile(
     bytes: Buffer,
     each: (offset: number, size: number) => Promise<unknown>,
   ): Promise<{ readonly arrived: Promise<unknown> }> {
-    const pending: Promise<unknown>[] = [];
+    const pendingWrites: Promise<unknown>[] = [];
     for (let offset = 0; offset < bytes.length; offset += WRITE_PIECE) {
       // Wait for the oldest pending piece, because responses arrive in the order of the requests.
-      if (pending.length >= MAX_PENDING_WRITES) await pending[pending.length - MAX_PENDING_WRITES];
+      if (pendingWrites.length >= MAX_PENDING_WRITES)
+        await pendingWrites[pendingWrites.length - MAX_PENDING_WRITES];
       const piece = each(offset, Math.min(WRITE_PIECE, bytes.length - offset));
       piece.catch(() => undefined);
-      pending.push(piece);
+      pendingWrites.push(piece);
     }
-    return { arrived: Promise.all(pending) };
+    return { arrived: Promise.all(pendingWrites) };
   }
 
   const file = {
@@ -102,11 +103,11 @@ export function sftpFile(
     }) {
       let end = length;
       try {
-        const starts = Array.from(
+        const pieceOffsets = Array.from(
           { length: Math.ceil(length / READ_PIECE) },
           (_, piece) => piece * READ_PIECE,
         );
-        await forEachConcurrently(starts, { atOnce: MAX_PENDING_WRITES }, async (at) => {
+        await forEachConcurrently(pieceOffsets, { atOnce: MAX_PENDING_WRITES }, async (at) => {
           const size = Math.min(READ_PIECE, length - at);
           for (let bytesDone = 0; bytesDone < size;) {
             const count = await readOnce(
@@ -145,20 +146,20 @@ export function sftpFile(
      * order (draft-ietf-secsh-filexfer-02, section 4.1).
      */
     async sync() {
-      const flushing = connection.request('fsync', (sftp, done) => sftp.ext_openssh_fsync(handle, done));
-      const [writeOutcome, flushed, changed] = await Promise.allSettled([
+      const flushPromise = connection.request('fsync', (sftp, done) => sftp.ext_openssh_fsync(handle, done));
+      const [writeOutcome, flushOutcome, chmodOutcome] = await Promise.allSettled([
         pendingWrite,
-        flushing,
+        flushPromise,
         changingMode,
       ]);
       if (writeOutcome.status === 'rejected') throw await toWriteError(writeOutcome.reason);
       if (
-        flushed.status === 'rejected' &&
-        !isSyncUnavailable(flushed.reason, diagnoseWriteFailure === undefined)
+        flushOutcome.status === 'rejected' &&
+        !isSyncUnavailable(flushOutcome.reason, diagnoseWriteFailure === undefined)
       )
-        throw toSystemError(flushed.reason, 'fsync');
-      if (changed.status === 'rejected') throw changed.reason;
-      isSettled ||= flushed.status === 'fulfilled';
+        throw toSystemError(flushOutcome.reason, 'fsync');
+      if (chmodOutcome.status === 'rejected') throw chmodOutcome.reason;
+      isSettled ||= flushOutcome.status === 'fulfilled';
     },
 
     async stat() {
@@ -170,11 +171,11 @@ export function sftpFile(
     },
 
     async close() {
-      if (closed) return;
-      closed = true;
-      const closing = sendRequest(connection, 'close', (sftp, done) => sftp.close(handle, done));
-      if (isSettled) closing.catch(() => undefined);
-      else await closing;
+      if (isClosed) return;
+      isClosed = true;
+      const closePromise = sendRequest(connection, 'close', (sftp, done) => sftp.close(handle, done));
+      if (isSettled) closePromise.catch(() => undefined);
+      else await closePromise;
     },
   };
   return file as unknown as DiskFile;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { homeFolder } from '../home-folder.ts';
+import { getHomeFolder } from '../home-folder.ts';
 
 /** What `~/.ssh/config` says about one host. */
 export interface SshHostConfig {
@@ -38,8 +38,8 @@ export async function readSshConfig(
   { host, user, port }: SshTarget,
   localUser: string,
 ): Promise<SshHostConfig> {
-  const home = homeFolder();
-  const file = home === undefined ? undefined : path.join(home, '.ssh', 'config');
+  const homePath = getHomeFolder();
+  const file = homePath === undefined ? undefined : path.join(homePath, '.ssh', 'config');
   if (file === undefined || !existsSync(file)) return {};
   // Older versions of ssh pass both names to a shell unchecked, in `Match exec`.
   if (!/^[\w.:@-]+$/.test(host + user))
@@ -58,20 +58,20 @@ export async function readSshConfig(
     return { caveat: `${file} was not applied, because ${reason}.` };
   }
 
-  const settingValues = (name: string): string[] =>
+  const getSettingValues = (name: string): string[] =>
     [...output.matchAll(new RegExp(`^${name} (.+)$`, 'gm'))].map(([, value]) => value!);
-  const firstSettingValue = (name: string): string | undefined => settingValues(name)[0];
+  const getFirstSettingValue = (name: string): string | undefined => getSettingValues(name)[0];
   const tokens: Record<string, string | undefined> = {
-    '~': home,
+    '~': homePath,
     '%%': '%',
-    '%d': home,
-    '%h': firstSettingValue('hostname'),
-    '%k': firstSettingValue('hostkeyalias') ?? host,
+    '%d': homePath,
+    '%h': getFirstSettingValue('hostname'),
+    '%k': getFirstSettingValue('hostkeyalias') ?? host,
     '%L': hostname().split('.', 1)[0],
     '%l': hostname(),
     '%n': host,
-    '%p': firstSettingValue('port'),
-    '%r': firstSettingValue('user'),
+    '%p': getFirstSettingValue('port'),
+    '%r': getFirstSettingValue('user'),
     '%u': localUser,
   };
   const expandPaths = (paths: readonly string[]): string[] =>
@@ -82,17 +82,17 @@ export async function readSshConfig(
           return (variable === undefined ? tokens[token] : process.env[variable]) ?? token;
         }),
       );
-  const isProxied = [firstSettingValue('proxyjump'), firstSettingValue('proxycommand')].some(
+  const isProxied = [getFirstSettingValue('proxyjump'), getFirstSettingValue('proxycommand')].some(
     (each) => (each ?? 'none') !== 'none',
   );
   return {
-    host: firstSettingValue('hostname'),
-    user: firstSettingValue('user'),
-    port: Number(firstSettingValue('port') ?? 22),
-    identityFiles: expandPaths(settingValues('identityfile')),
-    agent: resolveAgentSocket(firstSettingValue('identityagent')),
-    knownHostsFiles: expandPaths(firstSettingValue('userknownhostsfile')?.split(' ') ?? []),
-    hostKeyAlias: firstSettingValue('hostkeyalias'),
+    host: getFirstSettingValue('hostname'),
+    user: getFirstSettingValue('user'),
+    port: Number(getFirstSettingValue('port') ?? 22),
+    identityFiles: expandPaths(getSettingValues('identityfile')),
+    agent: resolveAgentSocket(getFirstSettingValue('identityagent')),
+    knownHostsFiles: expandPaths(getFirstSettingValue('userknownhostsfile')?.split(' ') ?? []),
+    hostKeyAlias: getFirstSettingValue('hostkeyalias'),
     caveat: isProxied
       ? `${file} sets ProxyJump or ProxyCommand for ${host}, which etcd-kloset does not support: forward a port with ssh -L instead.`
       : undefined,

@@ -10,7 +10,7 @@ import {
   labels,
   location,
   jobParams,
-  pageSchema,
+  buildPageSchema,
   pageQuery,
   queryList,
   store,
@@ -61,7 +61,7 @@ export const jobSchema = z
   .meta({ id: 'Job' });
 export type JobView = z.infer<typeof jobSchema>;
 
-const jobPage = pageSchema('JobPage', jobSchema);
+const jobPage = buildPageSchema('JobPage', jobSchema);
 
 const backupRequestSchema = z
   .strictObject({

@@ -19,7 +19,7 @@ import {
   labels,
   location,
   MAX_CLUSTER_PAGE_SIZE,
-  pageSchema,
+  buildPageSchema,
   pageQuery,
   proof,
   queryInteger,
@@ -224,7 +224,7 @@ const clusterPatchSchema = z
       'A JSON merge patch (RFC 7396) of a `ClusterChange`: `null` removes a field, and omitted fields stay.',
   });
 
-const clusterPage = pageSchema('ClusterPage', clusterSchema);
+const clusterPage = buildPageSchema('ClusterPage', clusterSchema);
 
 const memberProbeSchema = z
   .object({

@@ -1,13 +1,13 @@
 import { eventSchemas, type EventType } from '@etcd-kloset/jobs/internal';
 import { WEBHOOK_FORMATS } from '@etcd-kloset/platform';
 import * as z from 'zod';
-import { cluster, count, failure, labels, pageSchema, pageQuery, queryList, time } from '../common.ts';
+import { cluster, count, failure, labels, buildPageSchema, pageQuery, queryList, time } from '../common.ts';
 import { defineRoute } from '../route.ts';
 
 const EVENT_TYPES = Object.keys(eventSchemas) as [EventType, ...EventType[]];
 
 /** Each type of event is a named schema, such as `EventBackupFailed`: openapi-python-client drops unnamed ones from a union. */
-function namedEventSchema(type: EventType) {
+function buildNamedEventSchema(type: EventType) {
   const id = `Event${type.replaceAll(/(?:^|[.-])(.)/g, (_, letter: string) => letter.toUpperCase())}`;
   return z
     .object({
@@ -29,7 +29,7 @@ const [first, ...otherTypes] = EVENT_TYPES;
 
 /** The `data:` field of a server-sent event. */
 export const cloudEventSchema = z
-  .discriminatedUnion('type', [namedEventSchema(first), ...otherTypes.map(namedEventSchema)])
+  .discriminatedUnion('type', [buildNamedEventSchema(first), ...otherTypes.map(buildNamedEventSchema)])
   .meta({ id: 'CloudEvent' });
 
 const eventId = z
@@ -80,7 +80,7 @@ const deadLetterSchema = z
   .meta({ id: 'DeadLetter' });
 export type DeadLetterView = z.infer<typeof deadLetterSchema>;
 
-const deadLetterPage = pageSchema('DeadLetterPage', deadLetterSchema);
+const deadLetterPage = buildPageSchema('DeadLetterPage', deadLetterSchema);
 
 const tag = 'Webhooks';
 
@@ -126,7 +126,7 @@ export const listWebhooks = defineRoute({
   answers: {
     200: {
       description: 'One page of webhooks, sorted by name.',
-      schema: pageSchema('WebhookPage', webhookSchema),
+      schema: buildPageSchema('WebhookPage', webhookSchema),
     },
   },
   problems: ['redis.unreachable'],

@@ -4,7 +4,7 @@ import {
   cluster,
   clusterParams,
   pageQuery,
-  pageSchema,
+  buildPageSchema,
   revision,
   snapshotId,
   store,
@@ -66,7 +66,10 @@ export const listOpenProblems = defineRoute({
     cluster: cluster.optional().meta({ description: 'Only the problems that affect this cluster.' }),
   }),
   answers: {
-    200: { description: 'A page of problems.', schema: pageSchema('OpenProblemPage', openProblemSchema) },
+    200: {
+      description: 'A page of problems.',
+      schema: buildPageSchema('OpenProblemPage', openProblemSchema),
+    },
   },
   problems: ['cluster.unknown', 'redis.unreachable'],
 });

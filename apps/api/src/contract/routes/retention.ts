@@ -5,7 +5,7 @@ import {
   failure,
   clusterParams,
   snapshotParams,
-  pageSchema,
+  buildPageSchema,
   pageQuery,
   proof,
   revision,
@@ -44,7 +44,7 @@ const decisionSchema = z
   })
   .meta({ id: 'RetentionDecision' });
 
-const retentionPage = pageSchema('RetentionPage', decisionSchema, {
+const retentionPage = buildPageSchema('RetentionPage', decisionSchema, {
   cluster,
   store,
   rules: retentionRulesSchema

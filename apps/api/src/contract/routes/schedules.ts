@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { cluster, count, clusterParams, pageSchema, pageQuery, store, time } from '../common.ts';
+import { cluster, count, clusterParams, buildPageSchema, pageQuery, store, time } from '../common.ts';
 import { defineRoute } from '../route.ts';
 import { cronSchema, timeZoneSchema } from '@etcd-kloset/platform';
 
@@ -19,7 +19,7 @@ const scheduleSchema = z
   .meta({ id: 'Schedule' });
 export type ScheduleView = z.infer<typeof scheduleSchema>;
 
-const schedulePage = pageSchema('SchedulePage', scheduleSchema);
+const schedulePage = buildPageSchema('SchedulePage', scheduleSchema);
 
 export const listSchedules = defineRoute({
   method: 'get',

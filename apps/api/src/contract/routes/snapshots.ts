@@ -12,7 +12,7 @@ import {
   snapshotParams,
   optionalInteger,
   optionalTime,
-  pageSchema,
+  buildPageSchema,
   pageQuery,
   proof,
   revision,
@@ -86,7 +86,7 @@ export type SnapshotView = Omit<CopiedSnapshotView, 'copies'>;
 /** Identifies a snapshot in a store. */
 export type FoundSnapshot = Pick<SnapshotView, 'id' | 'cluster' | 'store'>;
 
-const snapshotPage = pageSchema('SnapshotPage', snapshotSchema, {
+const snapshotPage = buildPageSchema('SnapshotPage', snapshotSchema, {
   unreachable: z
     .array(failure.extend({ store }).meta({ id: 'UnreachableStore' }))
     .optional()
@@ -206,7 +206,7 @@ const revisionRangeSchema = z
   })
   .meta({ id: 'HeldRevisions' });
 
-export const restorePointsPage = pageSchema('MomentsPage', revisionRangeSchema, {
+export const restorePointsPage = buildPageSchema('MomentsPage', revisionRangeSchema, {
   cluster,
   store,
   warnings: z.array(z.string()),

@@ -1,6 +1,16 @@
 import { DESTINATION_KINDS } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
-import { bytes, count, failure, storeParams, pageSchema, pageQuery, store, time, labels } from '../common.ts';
+import {
+  bytes,
+  count,
+  failure,
+  storeParams,
+  buildPageSchema,
+  pageQuery,
+  store,
+  time,
+  labels,
+} from '../common.ts';
 import { defineRoute } from '../route.ts';
 import { retentionRulesSchema } from './retention.ts';
 
@@ -79,7 +89,7 @@ const storeSchema = z
   .meta({ id: 'Store' });
 export type StoreView = z.infer<typeof storeSchema>;
 
-const storePage = pageSchema('StorePage', storeSchema);
+const storePage = buildPageSchema('StorePage', storeSchema);
 
 export const listStores = defineRoute({
   method: 'get',

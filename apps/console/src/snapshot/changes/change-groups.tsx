@@ -9,7 +9,7 @@ import { Status, type Tone } from '../../ui/status.tsx';
 import { formatValue } from '../keys/format-value.ts';
 import { KeyTooLong } from '../keys/key-too-long.tsx';
 import { RestoreDialog } from '../restore-dialog.tsx';
-import { snapshotPath } from '../restore-point.ts';
+import { buildSnapshotPath } from '../restore-point.ts';
 import { TextDiff } from '../text-diff.tsx';
 import { type Change, type Group as ChangeGroup } from './changes.ts';
 import { type Comparison, fetchDiffLines } from './read-changes.ts';
@@ -82,13 +82,13 @@ function ChangedObjectList({
   ...rest
 }: SelectionProps & { readonly changes: readonly Change[] }) {
   const [shownCount, setShown] = useState(PAGE_SIZE);
-  const toggle = (keys: readonly string[], isOn: boolean): void => {
-    const next = new Set(selected);
+  const toggleSelection = (keys: readonly string[], isOn: boolean): void => {
+    const nextSelection = new Set(selected);
     for (const key of keys) {
-      if (isOn) next.add(key);
-      else next.delete(key);
+      if (isOn) nextSelection.add(key);
+      else nextSelection.delete(key);
     }
-    onSelect(next);
+    onSelect(nextSelection);
   };
   const keys = changes.filter(isRestorable).map(({ key }) => key.text);
   const selectedCount = keys.filter((key) => selected.has(key)).length;
@@ -100,7 +100,7 @@ function ChangedObjectList({
           label={`Select all ${formatCount(keys.length)} restorable objects`}
           checked={selectedCount === keys.length}
           indeterminate={selectedCount > 0 && selectedCount < keys.length}
-          onChange={(event) => toggle(keys, event.currentTarget.checked)}
+          onChange={(event) => toggleSelection(keys, event.currentTarget.checked)}
         />
       )}
       {changes.slice(0, shownCount).map((change) => (
@@ -108,7 +108,7 @@ function ChangedObjectList({
           key={change.key.text}
           change={change}
           isSelected={selected.has(change.key.text)}
-          onToggle={(isOn) => toggle([change.key.text], isOn)}
+          onToggle={(isOn) => toggleSelection([change.key.text], isOn)}
           {...rest}
         />
       ))}
@@ -193,7 +193,7 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
         <Anchor
           component={Link}
           size="sm"
-          href={snapshotPath(change.change === 'removed' ? from : to, 'keys', {
+          href={buildSnapshotPath(change.change === 'removed' ? from : to, 'keys', {
             key: text,
             base64: base64 ? 'true' : undefined,
             history: 'true',

@@ -36,47 +36,47 @@ interface ChangesViewProps {
 /** Compares two restore points. By default, the earlier one is the last snapshot before the later one. */
 export default function ChangesView({ cluster, store, choice }: ChangesViewProps) {
   const { get, set } = useFilters();
-  const to = useQuery(restorePointQuery(cluster, store, choice));
+  const toPointQuery = useQuery(restorePointQuery(cluster, store, choice));
   const isDefault = get('before') + get('beforeTime') + get('beforeRevision') === '';
-  const previous = useQuery({
-    queryKey: ['snapshots', 'before', cluster, store, to.data],
-    queryFn: () => findPreviousSnapshot(to.data!),
-    enabled: isDefault && to.data !== undefined,
+  const previousPointQuery = useQuery({
+    queryKey: ['snapshots', 'before', cluster, store, toPointQuery.data],
+    queryFn: () => findPreviousSnapshot(toPointQuery.data!),
+    enabled: isDefault && toPointQuery.data !== undefined,
   });
   const chosenPoint = isDefault
     ? undefined
     : parsePointChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
-  const fromChoice = chosenPoint ?? previous.data;
-  const from = useQuery({
+  const fromChoice = chosenPoint ?? previousPointQuery.data;
+  const fromPointQuery = useQuery({
     ...restorePointQuery(cluster, store, fromChoice ?? choice),
     enabled: fromChoice !== undefined,
   });
-  const where = { cluster, store };
+  const clusterLocation = { cluster, store };
   const isBackwards =
     fromChoice !== undefined &&
-    from.data !== undefined &&
-    to.data !== undefined &&
-    isLater(from.data, to.data);
+    fromPointQuery.data !== undefined &&
+    toPointQuery.data !== undefined &&
+    isLater(fromPointQuery.data, toPointQuery.data);
   const noise = get('noise') === 'true';
   // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
   if (isBackwards && choice.time !== 'now')
-    return <Redirect replace to={comparePath(where, chosenPoint, NEWEST_WRITE)} />;
+    return <Redirect replace to={comparePath(clusterLocation, chosenPoint, NEWEST_WRITE)} />;
   return (
     <Stack gap="md">
       <Group gap="lg" align="start">
         {fromChoice !== undefined && (
           <PointPicker
             label="From"
-            {...where}
+            {...clusterLocation}
             value={fromChoice}
-            onChange={(next) => navigate(comparePath(where, next, choice))}
+            onChange={(next) => navigate(comparePath(clusterLocation, next, choice))}
           />
         )}
         <PointPicker
           label="To"
-          {...where}
+          {...clusterLocation}
           value={choice}
-          onChange={(next) => navigate(comparePath(where, chosenPoint, next))}
+          onChange={(next) => navigate(comparePath(clusterLocation, chosenPoint, next))}
         />
         <Switch
           label="Include events, leases and heartbeats"
@@ -85,12 +85,12 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
           mt={{ sm: 32 }}
         />
       </Group>
-      <QueryResult query={to}>
+      <QueryResult query={toPointQuery}>
         {(laterPoint) =>
           fromChoice === undefined ? (
-            <QueryResult query={previous}>{() => null}</QueryResult>
+            <QueryResult query={previousPointQuery}>{() => null}</QueryResult>
           ) : (
-            <QueryResult query={from}>
+            <QueryResult query={fromPointQuery}>
               {(earlierPoint) => (
                 <>
                   <Text size="sm" component="div">
@@ -151,7 +151,7 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
     enabled: canBrowse,
   });
   const [search, setSearch] = useState('');
-  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [selectedKeys, setSelected] = useState<ReadonlySet<string>>(new Set());
   const term = useDeferredValue(search.trim().toLowerCase());
   const groups = useMemo(
     () => groupChanges((changes.data ?? []).filter((change) => matchesSearchTerm(change, term))),
@@ -161,7 +161,7 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
     return (
       <CliCommands point={to} names={['diff']} query={{ before: from.id, beforeRevision: from.atRevision }} />
     );
-  const deleted = groups.flatMap(({ changes: inGroup }) =>
+  const deletedKeys = groups.flatMap(({ changes: inGroup }) =>
     inGroup.flatMap(({ change, key }) => (change === 'removed' && canBeInManifest(key) ? [key.text] : [])),
   );
   return (
@@ -183,11 +183,11 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
               <Text size="sm" role="status">
                 {formatChangeCounts(groups)}
               </Text>
-              {deleted.length > 0 && (
+              {deletedKeys.length > 0 && (
                 <Button
                   size="compact-sm"
                   variant="default"
-                  onClick={() => setSelected(new Set([...selected, ...deleted]))}
+                  onClick={() => setSelected(new Set([...selectedKeys, ...deletedKeys]))}
                 >
                   Select all deleted
                 </Button>
@@ -197,12 +197,12 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
             <ChangeGroups
               groups={groups}
               comparison={comparison}
-              selected={selected}
+              selected={selectedKeys}
               onSelect={setSelected}
             />
             <SelectionBar
               buttonLabel="Restore earlier state…"
-              sources={[{ point: from, keys: [...selected] }]}
+              sources={[{ point: from, keys: [...selectedKeys] }]}
               onClear={() => setSelected(new Set())}
             />
           </Stack>
@@ -217,7 +217,7 @@ function matchesSearchTerm({ key, kind }: Change, term: string): boolean {
 }
 
 function formatChangeCounts(groups: readonly ChangeGroup[]): string {
-  const count = (kind: Change['change']): string =>
+  const formatChangeCount = (kind: Change['change']): string =>
     formatCount(groups.reduce((sum, { counts }) => sum + counts[kind], 0));
-  return `${count('removed')} deleted, ${count('changed')} changed, ${count('added')} created`;
+  return `${formatChangeCount('removed')} deleted, ${formatChangeCount('changed')} changed, ${formatChangeCount('added')} created`;
 }

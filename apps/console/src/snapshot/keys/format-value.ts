@@ -21,10 +21,10 @@ const LINE_BYTES = 16;
 function formatHexDump(base64: string): string {
   const bytes = atob(base64);
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; at += LINE_BYTES) {
-    const line = bytes.slice(at, at + LINE_BYTES);
+  for (let lineOffset = 0; lineOffset < bytes.length; lineOffset += LINE_BYTES) {
+    const line = bytes.slice(lineOffset, lineOffset + LINE_BYTES);
     const hex = Array.from(line, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
-    const offset = at.toString(16).padStart(8, '0');
+    const offset = lineOffset.toString(16).padStart(8, '0');
     lines.push(`${offset}  ${hex.padEnd(3 * LINE_BYTES)} ${line.replaceAll(/[^ -~]/g, '.')}`);
   }
   return lines.join('\n');

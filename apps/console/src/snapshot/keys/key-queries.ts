@@ -42,7 +42,7 @@ export const keyValueQuery = (
   });
 
 /** The restore point at which a version can be read. Without a version, it is `point` itself. */
-export function pointOfVersion(point: RestorePoint, version: KeyVersion | undefined): RestorePoint {
+export function toVersionRestorePoint(point: RestorePoint, version: KeyVersion | undefined): RestorePoint {
   return version === undefined ? point : { ...point, id: version.snapshot, atRevision: version.revision };
 }
 

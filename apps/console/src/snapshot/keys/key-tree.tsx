@@ -1,7 +1,7 @@
 import { Anchor, Checkbox, Loader, Text, Tree, type TreeNodeData, useTree } from '@mantine/core';
 import { type KeyboardEvent, useState } from 'react';
 import { Link } from 'wouter';
-import { clusterPath } from '../../ui/cluster-link.tsx';
+import { buildClusterPath } from '../../ui/cluster-link.tsx';
 import { describeError, ErrorAlert } from '../../ui/error-alert.tsx';
 import { formatBytes, pluralize } from '../../ui/format.ts';
 import { canBeInManifest, type Key } from '../../ui/printable.ts';
@@ -31,16 +31,16 @@ export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: Key
     checkStrictly: true,
     onLoadChildren: open,
   });
-  const act = (node: TreeNodeData): void => {
-    const { is, key } = node.nodeProps as TreeLine;
-    if (is === 'key') onOpen(key);
-    else if (is === 'folder') tree.toggleExpanded(node.value);
+  const activateNode = (node: TreeNodeData): void => {
+    const { is: lineKind, key } = node.nodeProps as TreeLine;
+    if (lineKind === 'key') onOpen(key);
+    else if (lineKind === 'folder') tree.toggleExpanded(node.value);
     else loadMore(key.text).then(() => setFailure(undefined), setFailure);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value } = (event.target as HTMLElement).dataset;
     const node = event.key === 'Enter' && value !== undefined ? findTreeNode(data, value) : undefined;
-    if (node !== undefined) act(node);
+    if (node !== undefined) activateNode(node);
   };
   return (
     <QueryResult query={root}>
@@ -52,7 +52,7 @@ export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: Key
               component={Link}
               inherit
               underline="always"
-              href={clusterPath(point.cluster, 'deleted', { search: range.search || undefined })}
+              href={buildClusterPath(point.cluster, 'deleted', { search: range.search || undefined })}
             >
               Recently deleted
             </Anchor>
@@ -76,7 +76,7 @@ export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: Key
                   data-shown={(node.nodeProps as TreeLine).key.text === shown || undefined}
                   onClick={(event) => {
                     elementProps.onClick(event);
-                    act(node);
+                    activateNode(node);
                   }}
                 >
                   <KeyTreeRow
@@ -114,12 +114,12 @@ interface LineProps {
 }
 
 function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isCovered, onToggle }: LineProps) {
-  const { is, key, keys, size, share } = node.nodeProps as TreeLine;
-  if (is === 'more') return <span className="tree-more">{node.label}</span>;
+  const { is: lineKind, key, keys, size, share } = node.nodeProps as TreeLine;
+  if (lineKind === 'more') return <span className="tree-more">{node.label}</span>;
   return (
     <>
       <span className="tree-arrow" data-expanded={isExpanded || undefined} aria-hidden>
-        {is === 'folder' && (isLoading ? <Loader size={10} /> : '›')}
+        {lineKind === 'folder' && (isLoading ? <Loader size={10} /> : '›')}
       </span>
       <Checkbox
         size="xs"
@@ -132,7 +132,7 @@ function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isCovered, onTogg
       />
       <bdi className="tree-name">{node.label}</bdi>
       <span className="tree-size">
-        {is === 'folder' && <span className="mantine-visible-from-sm">{pluralize(keys, 'key')}, </span>}
+        {lineKind === 'folder' && <span className="mantine-visible-from-sm">{pluralize(keys, 'key')}, </span>}
         {formatBytes(size)}
       </span>
       <span className="tree-bar" aria-hidden>

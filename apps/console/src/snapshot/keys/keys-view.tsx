@@ -6,7 +6,7 @@ import { useFilters } from '../../ui/filters.tsx';
 import { formatKey } from '../../ui/printable.ts';
 import { CliCommands } from '../cli-commands.tsx';
 import { SelectionBar } from '../restore-dialog.tsx';
-import { type RestorePoint, snapshotPath, useStorePermissions } from '../restore-point.ts';
+import { type RestorePoint, buildSnapshotPath, useStorePermissions } from '../restore-point.ts';
 import { KeyTree } from './key-tree.tsx';
 import { ObjectView } from './object-view.tsx';
 
@@ -17,7 +17,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
   const [prefix, key, base64] = [get('prefix'), get('key'), get('base64') === 'true'];
   const [search, setSearch] = useState(get('search'));
   const [term] = useDebouncedValue(search.trim(), 300);
-  const [selected, setSelected] = useState<readonly string[]>([]);
+  const [selectedKeys, setSelected] = useState<readonly string[]>([]);
   if (!canBrowse) {
     const query = { ...(key !== '' && { key, base64 }), ...(prefix !== '' && { prefix }) };
     return (
@@ -39,7 +39,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
             <Text size="sm" className="long">
               Prefix {formatKey({ text: prefix, base64: false })}
             </Text>
-            <Anchor component={Link} size="sm" href={snapshotPath(point, 'keys')}>
+            <Anchor component={Link} size="sm" href={buildSnapshotPath(point, 'keys')}>
               Show all keys
             </Anchor>
           </Group>
@@ -49,7 +49,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           point={point}
           range={{ prefix, search: term }}
           shown={key}
-          selected={selected}
+          selected={selectedKeys}
           onSelect={setSelected}
           onOpen={(selectedKey) =>
             set({ key: selectedKey.text, base64: selectedKey.base64 ? 'true' : null }, { replace: false })
@@ -69,7 +69,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           onClose={() => set({ key: null, base64: null }, { replace: false })}
         />
       )}
-      <SelectionBar sources={[{ point, keys: selected }]} onClear={() => setSelected([])} />
+      <SelectionBar sources={[{ point, keys: selectedKeys }]} onClear={() => setSelected([])} />
     </div>
   );
 }

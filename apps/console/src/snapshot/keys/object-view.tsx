@@ -14,7 +14,7 @@ import { formatValue, decodeBinaryValue } from './format-value.ts';
 import {
   type KeyVersion,
   keyValueQuery,
-  pointOfVersion,
+  toVersionRestorePoint,
   formatVersion,
   keyHistoryQuery,
 } from './key-queries.ts';
@@ -45,21 +45,22 @@ export function ObjectView({ onClose, ...props }: ObjectViewProps) {
 
 function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectViewProps, 'onClose'>) {
   const [showsHistory, setShowsHistory] = useState(withHistory);
-  const [selected, setSelected] = useState<KeyVersion>();
+  const [selectedVersion, setSelected] = useState<KeyVersion>();
   const [showsDiff, setShowsDiff] = useState(false);
   const [isRevealed, setRevealed] = useState(false);
-  const [restoring, setRestoring] = useState<RestorePoint>();
+  const [pointToRestore, setRestoring] = useState<RestorePoint>();
   const history = useQuery({ ...keyHistoryQuery(point, key), enabled: showsHistory });
   const versions = history.data?.items ?? [];
-  const shownPoint = pointOfVersion(point, selected);
+  const shownPoint = toVersionRestorePoint(point, selectedVersion);
   const value = useQuery(keyValueQuery(shownPoint, key, isRevealed));
-  const current =
-    selected ??
+  const currentVersion =
+    selectedVersion ??
     versions.find(({ revision, deleted }) => deleted !== true && revision === value.data?.revision);
-  const previous =
-    current && versions.slice(versions.indexOf(current) + 1).find(({ deleted }) => deleted !== true);
-  const previousPoint = pointOfVersion(point, previous);
-  const isDiff = showsDiff && previous !== undefined;
+  const previousVersion =
+    currentVersion &&
+    versions.slice(versions.indexOf(currentVersion) + 1).find(({ deleted }) => deleted !== true);
+  const previousPoint = toVersionRestorePoint(point, previousVersion);
+  const isDiff = showsDiff && previousVersion !== undefined;
   const previousValue = useQuery({ ...keyValueQuery(previousPoint, key, isRevealed), enabled: isDiff });
   return (
     <>
@@ -82,7 +83,7 @@ function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectVie
           <NativeSelect
             aria-label="Version"
             maw="100%"
-            value={String(versions.indexOf(current!))}
+            value={String(versions.indexOf(currentVersion!))}
             onChange={(event) => setSelected(versions[Number(event.currentTarget.value)])}
             data={versions.map((version, index) => ({
               value: String(index),
@@ -91,7 +92,7 @@ function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectVie
             }))}
           />
         )}
-        {previous !== undefined && (
+        {previousVersion !== undefined && (
           <Switch
             label="Diff with the previous version"
             checked={showsDiff}
@@ -128,9 +129,9 @@ function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectVie
           </>
         )}
       </QueryResult>
-      {restoring !== undefined && (
+      {pointToRestore !== undefined && (
         <RestoreDialog
-          sources={[{ point: restoring, keys: [key.text] }]}
+          sources={[{ point: pointToRestore, keys: [key.text] }]}
           withSecrets={isRevealed}
           onClose={() => setRestoring(undefined)}
         />

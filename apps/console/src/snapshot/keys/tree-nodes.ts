@@ -25,8 +25,8 @@ export function buildTreeNodes(
   loadedFolders: Readonly<Record<string, Loaded>>,
   prefix: string,
 ): TreeNodeData[] {
-  const { items, next } = loadedFolders[prefix]!;
-  const largest = Math.max(1, ...items.map(({ size }) => size));
+  const { items, next: nextCursor } = loadedFolders[prefix]!;
+  const largestSize = Math.max(1, ...items.map(({ size }) => size));
   const nodes = items.map((level): TreeNodeData => {
     const isKey = 'version' in level;
     const key = isKey ? toKey(level.key, level.keyBase64) : toKey(level.prefix, level.prefixBase64);
@@ -37,7 +37,7 @@ export function buildTreeNodes(
       is: isKey ? 'key' : 'folder',
       keys: isKey ? 1 : level.keys,
       size: level.size,
-      share: level.size / largest,
+      share: level.size / largestSize,
     };
     return {
       value: base64 ? `\0${text}` : text,
@@ -47,7 +47,7 @@ export function buildTreeNodes(
       ...(!isKey && isInside && text in loadedFolders && { children: buildTreeNodes(loadedFolders, text) }),
     };
   });
-  if (next === undefined) return nodes;
+  if (nextCursor === undefined) return nodes;
   const loadMoreLine: TreeLine = {
     key: { text: prefix, base64: false },
     is: 'more',

@@ -16,7 +16,7 @@ const PAGE_SIZE = 200;
 
 /** Loads the key tree lazily, one folder and one page at a time. */
 export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
-  const load = (folderPrefix: string, cursor?: string): Promise<Loaded> =>
+  const loadFolderPage = (folderPrefix: string, cursor?: string): Promise<Loaded> =>
     bodyOf(
       api.GET('/v1/snapshots/{snapshot}/levels', {
         params: {
@@ -35,26 +35,26 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
     );
   const root = useQuery({
     queryKey: ['snapshot', point.id, 'levels', point.store, point.atRevision, prefix, search],
-    queryFn: () => load(prefix),
+    queryFn: () => loadFolderPage(prefix),
     // The contents of a restore point never change.
     staleTime: Infinity,
   });
   const [openFolders, setOpened] = useState<Readonly<Record<string, Loaded>>>({});
-  const first = root.data;
+  const rootData = root.data;
   const data = useMemo(
-    () => (first === undefined ? [] : buildTreeNodes({ [prefix]: first, ...openFolders }, prefix)),
-    [first, openFolders, prefix],
+    () => (rootData === undefined ? [] : buildTreeNodes({ [prefix]: rootData, ...openFolders }, prefix)),
+    [rootData, openFolders, prefix],
   );
   return {
     root,
     data,
     open: async (folderPrefix: string): Promise<void> => {
-      const loadedPage = await load(folderPrefix);
+      const loadedPage = await loadFolderPage(folderPrefix);
       setOpened((before) => ({ ...before, [folderPrefix]: loadedPage }));
     },
     loadMore: async (folderPrefix: string): Promise<void> => {
-      const knownPage = openFolders[folderPrefix] ?? first!;
-      const { items, next } = await load(folderPrefix, knownPage.next);
+      const knownPage = openFolders[folderPrefix] ?? rootData!;
+      const { items, next } = await loadFolderPage(folderPrefix, knownPage.next);
       setOpened((before) => ({ ...before, [folderPrefix]: { items: [...knownPage.items, ...items], next } }));
     },
   };

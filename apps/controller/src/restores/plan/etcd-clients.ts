@@ -1,6 +1,6 @@
 import { hasLabels } from '@etcd-kloset/platform';
 import { type KubeRequests } from '../../kube/kube-client.ts';
-import { objectPath, type Service, type StatefulSet, type Workload } from '../../kube/workloads.ts';
+import { buildObjectPath, type Service, type StatefulSet, type Workload } from '../../kube/workloads.ts';
 import { type RestoreSpec, type Scalable } from '../../resources/restore-run.ts';
 import { findWorkloads } from '../../products/product-steps.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
@@ -29,7 +29,7 @@ export async function findEtcdClients(
   const namespace = set.metadata.namespace!;
   const clients: Scalable[] = [];
   for (const kind of ['Deployment', 'StatefulSet'] as const) {
-    for (const { metadata, spec } of (await kube.list<Workload>(objectPath(kind, namespace))).items) {
+    for (const { metadata, spec } of (await kube.list<Workload>(buildObjectPath(kind, namespace))).items) {
       const words = spec.template.spec.containers
         .flatMap(({ command = [], args = [], env = [] }) => [
           ...command,
@@ -54,12 +54,12 @@ export async function readListedClients(
     kube,
     listedClients.map((each) => ({ ...each, namespace })),
   );
-  const missing = listedClients.find(
+  const missingClient = listedClients.find(
     ({ kind, name }) => !workloads.some((each) => each.kind === kind && each.name === name),
   );
-  if (missing === undefined) return workloads;
+  if (missingClient === undefined) return workloads;
   throw unsupportedFailure(
-    `The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`,
+    `The ${missingClient.kind} ${missingClient.name} in into.clients does not exist in this namespace.`,
   );
 }
 

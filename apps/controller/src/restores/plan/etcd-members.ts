@@ -52,14 +52,14 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
     const value = settings.has('config-file') ? undefined : settings.get(flag);
     return value === undefined || isUnresolved(value) ? undefined : value;
   };
-  const require = (flag: string, field: keyof Overrides): string => {
+  const requireSetting = (flag: string, field: keyof Overrides): string => {
     const value = overrides[field]?.replaceAll('$(POD_NAME)', pod) ?? readFlag(flag);
     if (value !== undefined) return value;
     throw unsupportedFailure(
       `The pod template does not show etcd's --${flag}. Give its value in into.${field}.`,
     );
   };
-  const peerUrls = require('initial-advertise-peer-urls', 'peerUrl').split(',');
+  const peerUrls = requireSetting('initial-advertise-peer-urls', 'peerUrl').split(',');
   return {
     pod,
     container,
@@ -71,7 +71,7 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
       readFlag('advertise-client-urls'),
       settings.get('listen-client-urls') ?? peerUrls[0]!.replace(/:\d+$/, ''),
     ),
-    ...locateDataDir(set, container, require('data-dir', 'dataDir'), pod),
+    ...locateDataDir(set, container, requireSetting('data-dir', 'dataDir'), pod),
   };
 }
 
@@ -104,9 +104,9 @@ function locateDataDir(
   dataDir: string,
   pod: string,
 ): Pick<EtcdMember, 'claimTemplate' | 'dataDir'> {
-  const relativeDataDir = (folder: string): string => path.posix.relative(folder, dataDir);
+  const getRelativeDataDir = (folder: string): string => path.posix.relative(folder, dataDir);
   const [mount] = volumeMounts
-    .filter(({ mountPath }) => dataDir.startsWith('/') && !relativeDataDir(mountPath).startsWith('..'))
+    .filter(({ mountPath }) => dataDir.startsWith('/') && !getRelativeDataDir(mountPath).startsWith('..'))
     .sort((a, b) => b.mountPath.length - a.mountPath.length);
   const claimTemplate = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === mount?.name);
   if (mount === undefined || claimTemplate === undefined) {
@@ -114,10 +114,10 @@ function locateDataDir(
       `The data directory ${dataDir} of ${pod} is not on a volume from volumeClaimTemplates, so there is no volume to replace.`,
     );
   }
-  const expand = (matchedText: string, name: string): string =>
+  const expandVariable = (matchedText: string, name: string): string =>
     env.findLast((each) => each.name === name)?.value ?? matchedText;
-  const subPath = mount.subPath ?? mount.subPathExpr?.replaceAll(/\$\(([\w.-]+)\)/g, expand) ?? '';
+  const subPath = mount.subPath ?? mount.subPathExpr?.replaceAll(/\$\(([\w.-]+)\)/g, expandVariable) ?? '';
   if (isUnresolved(subPath))
     throw unsupportedFailure(`The subPathExpr ${subPath} of ${pod} is only known at run time.`);
-  return { claimTemplate, dataDir: path.posix.join(subPath, relativeDataDir(mount.mountPath)) };
+  return { claimTemplate, dataDir: path.posix.join(subPath, getRelativeDataDir(mount.mountPath)) };
 }

@@ -1,5 +1,5 @@
 import { APPROVED_BY, APPROVED_PLAN, type Plan, type RestoreRun } from '../../resources/restore-run.ts';
-import { nameSpareClaim } from '../steps/volume-steps.ts';
+import { buildSpareClaimName } from '../steps/volume-steps.ts';
 import { formatLocation } from '../placement.ts';
 
 const APPROVAL_HEADING = 'To approve it:';
@@ -33,7 +33,9 @@ export function formatPlan(
             'Member',
             `${name} at ${peerUrls.join(',')}` +
               (nodes === undefined ? '' : ` on ${formatLocation(nodes)}`) +
-              (volume === undefined ? '' : `; ${volume} is kept as ${nameSpareClaim(plan, claim, 'before')}`),
+              (volume === undefined
+                ? ''
+                : `; ${volume} is kept as ${buildSpareClaimName(plan, claim, 'before')}`),
           ]),
           ['Files', describeFiles(pod)],
         ]),

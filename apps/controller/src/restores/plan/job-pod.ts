@@ -1,6 +1,6 @@
 import { describeError } from '@etcd-kloset/errors';
 import { KubeApiError } from '../../errors.ts';
-import { objectPath, type SecurityContext } from '../../kube/workloads.ts';
+import { buildObjectPath, type SecurityContext } from '../../kube/workloads.ts';
 import { type JobPod, type Plan, type RestoreRun } from '../../resources/restore-run.ts';
 import { buildJob, IMAGE_USER } from '../job-manifest.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
@@ -35,15 +35,15 @@ export async function chooseJobPod(
     );
     const { metadata, spec } = job.spec.template;
     try {
-      await kube.create(`${objectPath('Pod', namespace)}?dryRun=All`, {
+      await kube.create(`${buildObjectPath('Pod', namespace)}?dryRun=All`, {
         metadata: { ...metadata, name: job.metadata.name },
         spec,
       });
-      await kube.create(`${objectPath('Job', namespace)}?dryRun=All`, job);
-      for (const each of members)
+      await kube.create(`${buildObjectPath('Job', namespace)}?dryRun=All`, job);
+      for (const otherMember of members)
         await kube.create(
-          `${objectPath('PersistentVolumeClaim', namespace)}?dryRun=All`,
-          buildNewClaim(context.plan, each),
+          `${buildObjectPath('PersistentVolumeClaim', namespace)}?dryRun=All`,
+          buildNewClaim(context.plan, otherMember),
         );
       return pod;
     } catch (error) {
@@ -58,8 +58,8 @@ export async function chooseJobPod(
 function identifyEtcd({ set, member, pods = [] }: Partial<InspectedVolumes>): SecurityContext | undefined {
   if (set === undefined || member === undefined) return undefined;
   const { name } = member.container;
-  const declared = { ...set.spec.template.spec.securityContext, ...member.container.securityContext };
-  const observed = pods.map(({ spec, status }): SecurityContext => {
+  const declaredContext = { ...set.spec.template.spec.securityContext, ...member.container.securityContext };
+  const observedContexts = pods.map(({ spec, status }): SecurityContext => {
     const user = status?.containerStatuses?.find((each) => each.name === name)?.user?.linux;
     const container = spec.containers.find((each) => each.name === name);
     return {
@@ -69,7 +69,7 @@ function identifyEtcd({ set, member, pods = [] }: Partial<InspectedVolumes>): Se
       ...container?.securityContext,
     };
   });
-  return { ...observed.find(({ runAsUser }) => runAsUser !== undefined), ...declared };
+  return { ...observedContexts.find(({ runAsUser }) => runAsUser !== undefined), ...declaredContext };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { KubeApiError } from '../../errors.ts';
-import { type Container, objectPath, type PodSpec, volumePath } from '../../kube/workloads.ts';
+import { type Container, buildObjectPath, type PodSpec, buildVolumePath } from '../../kube/workloads.ts';
 import { type Plan } from '../../resources/restore-run.ts';
 import {
   addDataStore,
@@ -103,8 +103,10 @@ describe('the members in a plan', () => {
 
   it('do not include a volume of another namespace that a claim names', async () => {
     const change = (kube: MemoryKube): void => {
-      kube.apply(volumePath('foreign'), { spec: { claimRef: { namespace: 'other', name: 'a', uid: 'a' } } });
-      kube.apply(objectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1'), {
+      kube.apply(buildVolumePath('foreign'), {
+        spec: { claimRef: { namespace: 'other', name: 'a', uid: 'a' } },
+      });
+      kube.apply(buildObjectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1'), {
         spec: { volumeName: 'foreign' },
       });
     };
@@ -120,7 +122,10 @@ describe('the clients in a plan', () => {
     addDeployment(kube, NAMESPACE, 'namesake', 'https://etcd.other.svc:2379', 'https://my-etcd:2379');
     addDeployment(kube, 'other', 'neighbour', `https://etcd.${NAMESPACE}.svc:2379`);
     const container = { name: 'a', env: [{ name: 'ETCD', value: `etcd.${NAMESPACE}:2379` }] };
-    kube.apply(objectPath('Deployment', NAMESPACE, 'variable'), buildWorkload('variable', 1, [container]));
+    kube.apply(
+      buildObjectPath('Deployment', NAMESPACE, 'variable'),
+      buildWorkload('variable', 1, [container]),
+    );
   };
 
   it('are the workloads of the namespace that name this etcd', async () => {
@@ -197,7 +202,7 @@ describe('planning a RestoreRun', () => {
     ],
     [
       'a pod that still has such a hook',
-      patch(objectPath('Pod', NAMESPACE, 'etcd-1'), {
+      patch(buildObjectPath('Pod', NAMESPACE, 'etcd-1'), {
         spec: { containers: [{ name: 'etcd', ...BITNAMI_HOOK }] },
       }),
       'The pod etcd-1 still has',
@@ -220,7 +225,7 @@ describe('planning a RestoreRun', () => {
     ],
     [
       'another pod on a claim',
-      patch(objectPath('Pod', NAMESPACE, 'debug'), {
+      patch(buildObjectPath('Pod', NAMESPACE, 'debug'), {
         spec: { volumes: [{ persistentVolumeClaim: { claimName: 'data-etcd-2' } }] },
       }),
       'The pod debug also mounts',
@@ -353,7 +358,7 @@ describe('the identity of the Jobs', () => {
 
   it('is the user that a running member reports', async () => {
     const containerStatuses = [{ name: 'etcd', user: { linux: { uid: 65_000, gid: 65_001 } } }];
-    const given = patch(objectPath('Pod', NAMESPACE, 'etcd-2'), { status: { containerStatuses } });
+    const given = patch(buildObjectPath('Pod', NAMESPACE, 'etcd-2'), { status: { containerStatuses } });
     expect(await admit(given)).toEqual({ runAsUser: 65_000, fsGroup: 65_001, shares: false });
   });
 

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import { type ControllerConfig } from '@etcd-kloset/platform';
 import { type RestorePlanView } from '../../api/kloset-api.ts';
 import { type KubeObject } from '../../kube/kube-object.ts';
-import { namespacePath } from '../../kube/workloads.ts';
-import { resourcePath } from '../../resources/api-group.ts';
+import { buildNamespacePath } from '../../kube/workloads.ts';
+import { buildResourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import {
   type Destination,
@@ -37,8 +37,8 @@ type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<In
 export async function planRestore(environment: RestoreEnvironment, run: RestoreRun): Promise<Plan> {
   const rule = requireRestoresAllowed(environment, run);
   const { stores } = rule;
-  const inspected = await inspectDestination(environment, run);
-  const { destination } = inspected;
+  const inspection = await inspectDestination(environment, run);
+  const { destination } = inspection;
   await readCredentials(environment.kube, {
     metadata: run.metadata,
     spec: { store: '', ...destination.connection },
@@ -46,15 +46,15 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
 
   const { from } = run.spec;
   const earlierPlan = run.status?.plan;
-  const requested = earlierPlan?.point ?? {
+  const requestedPoint = earlierPlan?.point ?? {
     ...from,
     store: from.store ?? (stores.length === 1 ? stores[0] : undefined),
   };
   const isTenant = destination.tenant !== undefined;
-  const view = await environment.api.planRestore(requested.snapshot, {
-    cluster: requested.cluster,
-    store: requested.store,
-    revision: requested.revision,
+  const view = await environment.api.planRestore(requestedPoint.snapshot, {
+    cluster: requestedPoint.cluster,
+    store: requestedPoint.store,
+    revision: requestedPoint.revision,
     time: earlierPlan === undefined ? from.time : undefined,
     prefix: destination.tenant?.prefix,
     aboveRevision: findStartRevision(destination),
@@ -68,12 +68,15 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     labels: _labels,
     authentication: _authentication,
     newerChanges: _newerChanges,
-    ...resolved
+    ...resolvedPoint
   } = view;
-  requireAllowedStore(resolved.store, stores);
+  requireAllowedStore(resolvedPoint.store, stores);
   const inherited = await requireOwnSnapshot(environment, run, rule, view);
   const users = isTenant ? undefined : requireAcceptedUsers(view);
-  const point: RestorePoint = { ...resolved, writtenAt: earlierPlan?.point.writtenAt ?? resolved.writtenAt };
+  const point: RestorePoint = {
+    ...resolvedPoint,
+    writtenAt: earlierPlan?.point.writtenAt ?? resolvedPoint.writtenAt,
+  };
   const identity = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
   const id = hash('sha256', JSON.stringify(identity)).slice(0, 12);
   const draft = {
@@ -88,14 +91,14 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
         ...inherited,
         ...warnings,
         ...(users?.warnings ?? []),
-        ...warnAboutNewerTenants(inspected, point),
-        ...inspected.warnings,
+        ...warnAboutNewerTenants(inspection, point),
+        ...inspection.warnings,
         ...(destination.clients.length === 0 ? [NO_CLIENTS] : []),
       ]),
     ],
   };
   await rehearseStop(environment.kube, destination);
-  const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspected);
+  const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspection);
   return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }, notes) };
 }
 
@@ -109,7 +112,7 @@ async function requireOwnSnapshot(
   rule: Rule,
   view: RestorePlanView,
 ): Promise<string[]> {
-  const namespace = await kube.get<KubeObject>(namespacePath(run.metadata.namespace!));
+  const namespace = await kube.get<KubeObject>(buildNamespacePath(run.metadata.namespace!));
   const { uid } = namespace.metadata;
   const reason = findOtherOwner(view, rule, namespace);
   if (reason === undefined) return [];
@@ -168,7 +171,7 @@ export async function inspectDestination(
   const { config, kube, management } = environment;
   const { from, into } = run.spec;
   const name = into.target ?? parseClusterName(from.cluster, management)!.name;
-  const path = resourcePath('backuptargets', {
+  const path = buildResourcePath('backuptargets', {
     namespace: run.metadata.namespace,
     name: encodeURIComponent(name),
   });

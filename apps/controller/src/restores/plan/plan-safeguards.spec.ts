@@ -1,6 +1,12 @@
 import { KubeApiError } from '../../errors.ts';
-import { type Claim, namespacePath, objectPath, type PodSpec, volumePath } from '../../kube/workloads.ts';
-import { resourcePath } from '../../resources/api-group.ts';
+import {
+  type Claim,
+  buildNamespacePath,
+  buildObjectPath,
+  type PodSpec,
+  buildVolumePath,
+} from '../../kube/workloads.ts';
+import { buildResourcePath } from '../../resources/api-group.ts';
 import { NAMESPACE_UID } from '../../targets/cluster-declaration.ts';
 import {
   addDataStore,
@@ -43,10 +49,12 @@ describe('the zones of the new volumes', () => {
     change(kube) {
       kube.apply(ETCD, { spec: { template: { spec } } });
       for (const [index, zone] of ['a', 'b', 'c'].entries()) {
-        const claim = kube.read<Claim>(objectPath('PersistentVolumeClaim', NAMESPACE, `data-etcd-${index}`))!;
+        const claim = kube.read<Claim>(
+          buildObjectPath('PersistentVolumeClaim', NAMESPACE, `data-etcd-${index}`),
+        )!;
         const matchExpressions = [{ key, operator: 'In', values: [key === ZONE ? zone : `node-${zone}1`] }];
         const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
-        kube.apply(volumePath(claim.spec.volumeName!), { spec: { nodeAffinity } });
+        kube.apply(buildVolumePath(claim.spec.volumeName!), { spec: { nodeAffinity } });
       }
       more?.(kube);
     },
@@ -98,7 +106,7 @@ describe('the zones of the new volumes', () => {
   it('are left to a storage class that does not wait for the pod', async () => {
     const planCase = given(ZONE, {}, (kube) => {
       kube.apply('/apis/storage.k8s.io/v1/storageclasses/early', { volumeBindingMode: 'Immediate' });
-      kube.apply(objectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1'), {
+      kube.apply(buildObjectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1'), {
         spec: { storageClassName: 'early' },
       });
     });
@@ -111,7 +119,7 @@ describe('the owner of a snapshot', () => {
   const given = (plan: FakeRestoreApi['plan'], inheritBackups: string[] = []): PlanCase => ({
     api: createApi(plan),
     rule: { labels: { team: 'shop', added: 'later' }, inheritBackups },
-    change: (kube) => kube.apply(namespacePath(NAMESPACE), { metadata: { uid: UID } }),
+    change: (kube) => kube.apply(buildNamespacePath(NAMESPACE), { metadata: { uid: UID } }),
   });
   const OLD = '2020-01-01T00:00:00Z';
 
@@ -185,7 +193,7 @@ describe('a plan', () => {
     const change = (kube: MemoryKube): void => {
       const { spec } = kube.read<{ spec: object }>(TARGET)!;
       for (const name of ['main', 'offsite'])
-        kube.apply(resourcePath('backuptargets', { namespace: NAMESPACE, name }), { spec });
+        kube.apply(buildResourcePath('backuptargets', { namespace: NAMESPACE, name }), { spec });
       kube.apply(TARGET, { spec: { endpoints: [`https://other.${NAMESPACE}.svc:2379`] } });
     };
     expect((await planRun(addEtcd, { change })).destination.clusters).toEqual([

@@ -42,10 +42,10 @@ export function requireRestartable(
       "The members have a preStop hook that may remove them from the cluster, after which a rollback could not start it. Remove the hook first; in Bitnami's chart, set removeMemberOnContainerTermination to false.",
     );
   }
-  const outdated = pods.find((pod) => pod.spec.containers.some(mayRemoveMember));
-  if (outdated !== undefined) {
+  const outdatedPod = pods.find((pod) => pod.spec.containers.some(mayRemoveMember));
+  if (outdatedPod !== undefined) {
     throw unsupportedFailure(
-      `The pod ${outdated.metadata.name} still has the preStop hook of an earlier template, which may remove it from the cluster. Wait for the rollout, or delete the pod if etcd has no quorum.`,
+      `The pod ${outdatedPod.metadata.name} still has the preStop hook of an earlier template, which may remove it from the cluster. Wait for the rollout, or delete the pod if etcd has no quorum.`,
     );
   }
   if (![container.readinessProbe, container.startupProbe].some(mayNeedQuorum)) return;

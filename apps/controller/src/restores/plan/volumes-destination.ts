@@ -2,14 +2,14 @@ import { KINDS } from '../../discovery/control-plane-kinds.ts';
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import {
   type Claim,
-  objectPath,
+  buildObjectPath,
   type Pod,
   type Service,
   type StatefulSet,
   type Volume,
-  volumePath,
+  buildVolumePath,
 } from '../../kube/workloads.ts';
-import { resourcePath } from '../../resources/api-group.ts';
+import { buildResourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type MemberPlan, type RestoreRun } from '../../resources/restore-run.ts';
 import { findOwner, type ProductSteps } from '../../products/product-steps.ts';
@@ -54,22 +54,22 @@ export async function inspectVolumes(
     spec: { into },
   } = run;
   const [namespace, name] = [metadata.namespace!, into.statefulSet!];
-  const set = await kube.find<StatefulSet>(objectPath('StatefulSet', namespace, name));
+  const set = await kube.find<StatefulSet>(buildObjectPath('StatefulSet', namespace, name));
   if (set === undefined)
     throw unsupportedFailure(
       `The StatefulSet ${name} does not exist in this namespace. Create it first; it may start empty.`,
     );
-  const services = (await kube.list<Service>(objectPath('Service', namespace))).items;
+  const services = (await kube.list<Service>(buildObjectPath('Service', namespace))).items;
   const isOwnEndpoint = createEndpointMatcher(set, services);
   const product = await planProductSteps(kube, set, isOwnEndpoint);
   const members = listEtcdMembers(set, into);
-  const allPods = (await kube.list<Pod>(objectPath('Pod', namespace))).items;
+  const allPods = (await kube.list<Pod>(buildObjectPath('Pod', namespace))).items;
   const pods = allPods.filter((pod) => findOwner(pod)?.uid === set.metadata.uid);
   requireRestartable(set, members[0]!, services, pods);
 
   const listedClients = await readListedClients(kube, namespace, into.clients ?? []);
-  const detected = into.clients === undefined ? await findEtcdClients(kube, set, isOwnEndpoint) : [];
-  const clients = mergeClients(product?.clients ?? [], listedClients, detected);
+  const detectedClients = into.clients === undefined ? await findEtcdClients(kube, set, isOwnEndpoint) : [];
+  const clients = mergeClients(product?.clients ?? [], listedClients, detectedClients);
   if (
     clients.some((each) => each.kind === 'StatefulSet' && each.namespace === namespace && each.name === name)
   )
@@ -144,11 +144,11 @@ async function placeMembers(
   members: readonly MemberPlan[],
 ): Promise<MemberPlan[]> {
   const placement = await Placement.read(kube, set);
-  const stays = ({ volume, nodes }: MemberPlan): boolean =>
+  const canStayInPlace = ({ volume, nodes }: MemberPlan): boolean =>
     volume !== undefined && placement.isReachable(nodes);
-  const locations = members.map((member) => (stays(member) ? member.nodes : undefined));
+  const locations = members.map((member) => (canStayInPlace(member) ? member.nodes : undefined));
   for (const [index, member] of members.entries())
-    if (!stays(member)) locations[index] = placement.relocate(locations);
+    if (!canStayInPlace(member)) locations[index] = placement.relocate(locations);
   const obstacle = placement.findObstacle(locations);
   if (obstacle !== undefined) {
     throw unsupportedFailure(
@@ -183,31 +183,35 @@ async function findTargets(
   target: BackupTarget | undefined,
   isOwnEndpoint: (endpoint: string) => boolean,
 ): Promise<BackupTarget[]> {
-  const { items } = await kube.list<BackupTarget>(resourcePath('backuptargets', { namespace }));
-  const matches = ({ spec }: BackupTarget): boolean => spec.endpoints.some(isOwnEndpoint);
+  const { items } = await kube.list<BackupTarget>(buildResourcePath('backuptargets', { namespace }));
+  const hasOwnEndpoint = ({ spec }: BackupTarget): boolean => spec.endpoints.some(isOwnEndpoint);
   const isOther = (each: BackupTarget): boolean =>
     into.target === undefined &&
-    !matches(each) &&
+    !hasOwnEndpoint(each) &&
     each.spec.endpoints.every((endpoint) => /\.svc\b/.test(endpoint));
-  const otherTargets = items.filter((each) => each.metadata.uid !== target?.metadata.uid && matches(each));
+  const otherTargets = items.filter(
+    (each) => each.metadata.uid !== target?.metadata.uid && hasOwnEndpoint(each),
+  );
   return target === undefined || isOther(target) ? otherTargets : [target, ...otherTargets];
 }
 
 async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMember): Promise<MemberPlan> {
   const { pod, name, peerUrls, dataDir, claimTemplate } = member;
   const claim = `${claimTemplate.metadata.name}-${pod}`;
-  const existing = await kube.find<Claim>(
-    objectPath('PersistentVolumeClaim', set.metadata.namespace!, claim),
+  const existingClaim = await kube.find<Claim>(
+    buildObjectPath('PersistentVolumeClaim', set.metadata.namespace!, claim),
   );
   const volume =
-    existing?.spec.volumeName === undefined
+    existingClaim?.spec.volumeName === undefined
       ? undefined
-      : await kube.find<Volume>(volumePath(existing.spec.volumeName));
-  const { metadata, spec } = existing ?? claimTemplate;
+      : await kube.find<Volume>(buildVolumePath(existingClaim.spec.volumeName));
+  const { metadata, spec } = existingClaim ?? claimTemplate;
   const { accessModes, resources, storageClassName, volumeAttributesClassName, selector } = spec;
   // A claim can name any volume. Only a volume that names the claim in return is this namespace's.
   const boundVolume =
-    existing !== undefined && volume?.spec.claimRef?.uid === existing.metadata.uid ? volume : undefined;
+    existingClaim !== undefined && volume?.spec.claimRef?.uid === existingClaim.metadata.uid
+      ? volume
+      : undefined;
   return {
     name,
     peerUrls,

@@ -1,18 +1,33 @@
 /* Control planes for tests. Their names, flags and variables are those that the products use. */
-import { type Container, namespacedPath, namespacePath, objectPath } from '../../kube/workloads.ts';
-import { resourcePath } from '../../resources/api-group.ts';
+import {
+  type Container,
+  buildNamespacedPath,
+  buildNamespacePath,
+  buildObjectPath,
+} from '../../kube/workloads.ts';
+import { buildResourcePath } from '../../resources/api-group.ts';
 import { type MemoryKube } from './memory-kube.ts';
 
 export const NAMESPACE = 'clusters-prod';
-export const ETCD = objectPath('StatefulSet', NAMESPACE, 'etcd');
-export const TARGET = resourcePath('backuptargets', { namespace: NAMESPACE, name: 'etcd' });
+export const ETCD = buildObjectPath('StatefulSet', NAMESPACE, 'etcd');
+export const TARGET = buildResourcePath('backuptargets', { namespace: NAMESPACE, name: 'etcd' });
 
 const HYPERSHIFT = 'hypershift.openshift.io/v1beta1';
-export const HOSTED_CLUSTER = namespacedPath(`/apis/${HYPERSHIFT}`, 'hostedclusters', 'clusters', 'prod');
-export const CONTROL_PLANE = namespacedPath(`/apis/${HYPERSHIFT}`, 'hostedcontrolplanes', NAMESPACE, 'prod');
+export const HOSTED_CLUSTER = buildNamespacedPath(
+  `/apis/${HYPERSHIFT}`,
+  'hostedclusters',
+  'clusters',
+  'prod',
+);
+export const CONTROL_PLANE = buildNamespacedPath(
+  `/apis/${HYPERSHIFT}`,
+  'hostedcontrolplanes',
+  NAMESPACE,
+  'prod',
+);
 const KAMAJI = '/apis/kamaji.clastix.io/v1alpha1';
 export const tenantPath = (name: string): string =>
-  namespacedPath(KAMAJI, 'tenantcontrolplanes', 'tenants', name);
+  buildNamespacedPath(KAMAJI, 'tenantcontrolplanes', 'tenants', name);
 
 const fromField = (name: string, fieldPath: string): NonNullable<Container['env']>[number] => ({
   name,
@@ -57,17 +72,17 @@ export function buildWorkload(app: string, replicas: number, containers: readonl
 }
 
 export function addDeployment(kube: MemoryKube, namespace: string, name: string, ...args: string[]): void {
-  kube.apply(objectPath('Deployment', namespace, name), buildWorkload(name, 2, [{ name, args }]));
+  kube.apply(buildObjectPath('Deployment', namespace, name), buildWorkload(name, 2, [{ name, args }]));
 }
 
 function addService(kube: MemoryKube, name: string): void {
   const spec = { selector: { app: 'etcd' }, publishNotReadyAddresses: true };
-  kube.apply(objectPath('Service', NAMESPACE, name), { spec });
+  kube.apply(buildObjectPath('Service', NAMESPACE, name), { spec });
 }
 
 export function addSecret(kube: MemoryKube, name: string, ...keys: string[]): void {
   const data = Object.fromEntries(keys.map((key) => [key, btoa('PEM')]));
-  kube.apply(objectPath('Secret', NAMESPACE, name), { data });
+  kube.apply(buildObjectPath('Secret', NAMESPACE, name), { data });
 }
 
 export const nodePath = (name: string): string => `/api/v1/nodes/${name}`;
@@ -84,7 +99,7 @@ export function setNode(kube: MemoryKube, name: string, ready = 'True'): void {
 /** Adds a StatefulSet of three members without an operator, its Service and its BackupTarget. */
 export function addEtcd(kube: MemoryKube): void {
   const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '8Gi' } } };
-  kube.apply(namespacePath(NAMESPACE), {});
+  kube.apply(buildNamespacePath(NAMESPACE), {});
   for (const zone of 'abc') setNode(kube, `node-${zone}1`);
   kube.apply(ETCD, buildWorkload('etcd', 3, [FLAG_CONTAINER]));
   kube.apply(ETCD, {

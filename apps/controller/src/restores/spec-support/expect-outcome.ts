@@ -1,6 +1,6 @@
-import { type Pod, objectPath, type Volume, type Workload } from '../../kube/workloads.ts';
+import { type Pod, buildObjectPath, type Volume, type Workload } from '../../kube/workloads.ts';
 import { type RestoreStatus } from '../../resources/restore-run.ts';
-import { nameSpareClaim } from '../steps/volume-steps.ts';
+import { buildSpareClaimName } from '../steps/volume-steps.ts';
 import { HOSTED_CLUSTER, NAMESPACE } from './control-planes.ts';
 import { type ManagementCluster, MEMBERS } from './management-cluster.ts';
 
@@ -36,13 +36,15 @@ export function expectOutcome(
     replicas,
     finalizers: metadata.finalizers ?? [],
     paused: [cluster.isPaused, kube.read<{ spec: object }>(HOSTED_CLUSTER)?.spec ?? {}],
-    members: MEMBERS.map((member) => kube.read<Pod>(objectPath('Pod', NAMESPACE, member))?.status?.phase),
+    members: MEMBERS.map(
+      (member) => kube.read<Pod>(buildObjectPath('Pod', NAMESPACE, member))?.status?.phase,
+    ),
     leftovers: ['jobs', 'leases', 'secrets']
       .flatMap((resource) => kube.entries(resource))
       .filter(([path, object]) => !path.includes('/secrets/') || object.metadata.ownerReferences)
       .map(([path]) => path),
     kept: MEMBERS.map(
-      (member) => role && cluster.readClaimData(nameSpareClaim(status!.plan!, `data-${member}`, role)),
+      (member) => role && cluster.readClaimData(buildSpareClaimName(status!.plan!, `data-${member}`, role)),
     ),
     volumes: volumes
       .filter((volume) => cluster.contents.has(volume.metadata.name))

@@ -1,7 +1,13 @@
 import { type RestoreTask } from '@etcd-kloset/kubernetes';
 import { type ControllerConfig, type Logger } from '@etcd-kloset/platform';
-import { objectPath, type Pod, type Volume, volumePath, type Workload } from '../../kube/workloads.ts';
-import { resourcePath } from '../../resources/api-group.ts';
+import {
+  buildObjectPath,
+  type Pod,
+  type Volume,
+  buildVolumePath,
+  type Workload,
+} from '../../kube/workloads.ts';
+import { buildResourcePath } from '../../resources/api-group.ts';
 import { APPROVED_BY, APPROVED_PLAN, type RestoreRun } from '../../resources/restore-run.ts';
 import { driveRestore } from '../drive-restore.ts';
 import { expandStatus, publishStatus } from '../published-status.ts';
@@ -21,7 +27,8 @@ import { type Interceptor, MemoryKube } from './memory-kube.ts';
 import { FakeRestoreApi } from './restore-api.ts';
 
 export const MEMBERS = ['etcd-0', 'etcd-1', 'etcd-2'];
-export const runPath = (name = 'undo'): string => resourcePath('restoreruns', { namespace: NAMESPACE, name });
+export const runPath = (name = 'undo'): string =>
+  buildResourcePath('restoreruns', { namespace: NAMESPACE, name });
 
 const RULE = {
   labels: {},
@@ -88,8 +95,8 @@ export class ManagementCluster {
     this.api.readData = () => this.data;
     this.api.isPaused = (cluster) => listPausedClusters(this.run).includes(cluster);
     this.client = this.isTenant
-      ? objectPath('Deployment', 'tenants', 'shop')
-      : objectPath('Deployment', NAMESPACE, 'kube-apiserver');
+      ? buildObjectPath('Deployment', 'tenants', 'shop')
+      : buildObjectPath('Deployment', NAMESPACE, 'kube-apiserver');
     this.settle();
     for (const member of MEMBERS) {
       this.contents.set(this.findVolume(`data-${member}`)!, `old ${member}`);
@@ -110,7 +117,7 @@ export class ManagementCluster {
   }
 
   findVolume(claim: string): string | undefined {
-    const path = objectPath('PersistentVolumeClaim', NAMESPACE, claim);
+    const path = buildObjectPath('PersistentVolumeClaim', NAMESPACE, claim);
     return this.kube.read<{ spec: { volumeName?: string } }>(path)?.spec.volumeName;
   }
 
@@ -122,9 +129,9 @@ export class ManagementCluster {
   loseClaim(member: string): void {
     const volume = this.findVolume(`data-${member}`)!;
     this.#precious.delete(volume);
-    this.destroy(objectPath('Pod', NAMESPACE, member));
-    this.destroy(objectPath('PersistentVolumeClaim', NAMESPACE, `data-${member}`));
-    this.destroy(volumePath(volume));
+    this.destroy(buildObjectPath('Pod', NAMESPACE, member));
+    this.destroy(buildObjectPath('PersistentVolumeClaim', NAMESPACE, `data-${member}`));
+    this.destroy(buildVolumePath(volume));
   }
 
   /** Removes an object at once, as an administrator could. */
@@ -236,7 +243,7 @@ export class ManagementCluster {
   }
 
   #afterWrite(path: string): void {
-    const isOwn = path.includes(`/namespaces/${NAMESPACE}/`) || path.startsWith(volumePath(''));
+    const isOwn = path.includes(`/namespaces/${NAMESPACE}/`) || path.startsWith(buildVolumePath(''));
     if (!isOwn && !/\/(hostedclusters\/prod|shop|shop\/scale)$/.test(path))
       this.violations.add(`The controller wrote to ${path}.`);
     if (this.isEager) this.tick();
@@ -256,7 +263,7 @@ export class ManagementCluster {
       this.#isVerified = summarize(running) === 'restored';
       return this.#isVerified ? 'Complete' : 'Failed';
     }
-    const secret = objectPath('Secret', NAMESPACE, pod.metadata.ownerReferences![0]!.name);
+    const secret = buildObjectPath('Secret', NAMESPACE, pod.metadata.ownerReferences![0]!.name);
     const ticket = this.kube.read<{ stringData: { ticket: string } }>(secret)?.stringData.ticket;
     // The kubelet waits for the Secret.
     if (ticket === undefined) return undefined;
@@ -274,7 +281,7 @@ export class ManagementCluster {
 
   #listRunningMembers(): (readonly [member: string, data: string | undefined])[] {
     return MEMBERS.filter(
-      (member) => this.kube.read<Pod>(objectPath('Pod', NAMESPACE, member))?.status?.phase === 'Running',
+      (member) => this.kube.read<Pod>(buildObjectPath('Pod', NAMESPACE, member))?.status?.phase === 'Running',
     ).map((member) => [member, this.readClaimData(`data-${member}`)]);
   }
 
@@ -288,7 +295,7 @@ export class ManagementCluster {
     for (const [member, data] of running)
       if (data !== undefined) this.#precious.add(this.findVolume(`data-${member}`)!);
     for (const volume of this.#precious)
-      check(this.kube.read(volumePath(volume)) !== undefined, `The volume ${volume} was destroyed.`);
+      check(this.kube.read(buildVolumePath(volume)) !== undefined, `The volume ${volume} was destroyed.`);
     check(this.isDisturbed || summarize(running) !== 'mixed', 'The members run on different data.');
     for (const [path, { spec }] of this.kube.entries<Volume>('persistentvolumes'))
       check(spec.claimRef?.uid !== undefined, `Any claim with the right name could take ${path}.`);
@@ -300,7 +307,7 @@ export class ManagementCluster {
 
     const { data } = this;
     const { namespace = '', name } = this.kube.read(this.client)!.metadata;
-    if (this.kube.read(objectPath('Pod', namespace, `${name}-5d8f-x`)) !== undefined) {
+    if (this.kube.read(buildObjectPath('Pod', namespace, `${name}-5d8f-x`)) !== undefined) {
       check(data !== 'mixed', 'A client runs on a mixture.');
       check(data !== 'restored' || this.#isVerified, 'A client runs on data that is not verified.');
       this.#hasServedRestoredData ||= data === 'restored';

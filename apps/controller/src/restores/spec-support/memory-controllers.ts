@@ -3,11 +3,11 @@ import { type KubeObject } from '../../kube/kube-object.ts';
 import {
   type Claim,
   type Job,
-  objectPath,
+  buildObjectPath,
   type Pod,
   type StatefulSet,
   type Volume,
-  volumePath,
+  buildVolumePath,
   type Workload,
 } from '../../kube/workloads.ts';
 import { type MemoryKube } from './memory-kube.ts';
@@ -45,13 +45,13 @@ function findClaimName({ spec }: Pod): string | undefined {
 }
 
 function claimPath({ metadata }: KubeObject, name: string): string {
-  return objectPath('PersistentVolumeClaim', metadata.namespace!, name);
+  return buildObjectPath('PersistentVolumeClaim', metadata.namespace!, name);
 }
 
 function reconcileVolumes(kube: MemoryKube): void {
   for (const [path, { spec, status }] of kube.entries<Volume>('persistentvolumes')) {
     const { namespace = '', name, uid } = spec.claimRef ?? {};
-    const claim = kube.read(objectPath('PersistentVolumeClaim', namespace, name));
+    const claim = kube.read(buildObjectPath('PersistentVolumeClaim', namespace, name));
     const phase = uid === undefined ? 'Available' : claim?.metadata.uid === uid ? 'Bound' : 'Released';
     if (phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete') kube.delete(path);
     else if (phase !== status?.phase) kube.apply(path, { status: { phase } });
@@ -75,9 +75,9 @@ function reconcileClaims(kube: MemoryKube): void {
         storageClassName: 'fast',
         claimRef: { namespace, name, uid },
       };
-      kube.apply(volumePath(volumeName), { spec });
+      kube.apply(buildVolumePath(volumeName), { spec });
     }
-    if (kube.read<Volume>(volumePath(volumeName))?.spec.claimRef?.uid === uid)
+    if (kube.read<Volume>(buildVolumePath(volumeName))?.spec.claimRef?.uid === uid)
       kube.apply(path, { spec: { volumeName }, status: { phase: 'Bound' } });
   }
 }
@@ -105,10 +105,10 @@ function reconcileStatefulSet(kube: MemoryKube, path: string, set: StatefulSet):
   const { namespace = '', name, generation } = set.metadata;
   const { replicas, template, volumeClaimTemplates: [claimTemplate] = [] } = set.spec;
   const isStuck = (index: number): boolean =>
-    kube.read(objectPath('Pod', namespace, `${name}-${index}`))?.metadata.labels?.[STUCK] !== undefined;
+    kube.read(buildObjectPath('Pod', namespace, `${name}-${index}`))?.metadata.labels?.[STUCK] !== undefined;
   const isBlocked = set.spec.podManagementPolicy !== 'Parallel' && [0, 1, 2].some(isStuck);
   for (let index = 0; index < 3 && !isBlocked; index++) {
-    const podPath = objectPath('Pod', namespace, `${name}-${index}`);
+    const podPath = buildObjectPath('Pod', namespace, `${name}-${index}`);
     if (index >= replicas) kube.delete(podPath);
     if (index >= replicas || kube.terminatingNamespaces.has(namespace)) continue;
     const claimName = `${claimTemplate!.metadata.name}-${name}-${index}`;
@@ -126,7 +126,7 @@ function reconcileStatefulSet(kube: MemoryKube, path: string, set: StatefulSet):
 /** One pod stands for all replicas of a Deployment. */
 function reconcileDeployment(kube: MemoryKube, path: string, { metadata, spec, status }: Workload): void {
   const replicaSet = { metadata: { ...metadata, name: `${metadata.name}-5d8f`, uid: 'replica-set' } };
-  const podPath = objectPath('Pod', metadata.namespace!, `${replicaSet.metadata.name}-x`);
+  const podPath = buildObjectPath('Pod', metadata.namespace!, `${replicaSet.metadata.name}-x`);
   const labels = { ...spec.template.metadata?.labels, 'pod-template-hash': '5d8f' };
   if (spec.replicas === 0) kube.delete(podPath);
   else createPod(kube, podPath, replicaSet, { metadata: { labels }, spec: { containers: [] } });
@@ -137,7 +137,7 @@ function reconcileDeployment(kube: MemoryKube, path: string, { metadata, spec, s
 
 function reconcileJob(kube: MemoryKube, path: string, job: JobWithTemplate, runJob: JobRunner): void {
   const { namespace = '', name, uid, deletionTimestamp } = job.metadata;
-  const podPath = objectPath('Pod', namespace, `${name}-x`);
+  const podPath = buildObjectPath('Pod', namespace, `${name}-x`);
   const pod = kube.read<Pod>(podPath);
   const { metadata, spec } = job.spec.template;
   if (deletionTimestamp !== undefined) {

@@ -1,5 +1,5 @@
 import { createKlosetApi } from '../../api/kloset-api.ts';
-import { namespacePath } from '../../kube/workloads.ts';
+import { buildNamespacePath } from '../../kube/workloads.ts';
 import { type Plan, type RestoreSpec } from '../../resources/restore-run.ts';
 import { addEtcd, NAMESPACE } from './control-planes.ts';
 import { planRun } from './plan-run.ts';
@@ -18,6 +18,6 @@ export function planRunWithApi(url: string, key: string, from: RestoreSpec['from
     api,
     // A snapshot that is older than its namespace belongs to another owner.
     change: (kube) =>
-      kube.apply(namespacePath(NAMESPACE), { metadata: { creationTimestamp: '2020-01-01T00:00:00Z' } }),
+      kube.apply(buildNamespacePath(NAMESPACE), { metadata: { creationTimestamp: '2020-01-01T00:00:00Z' } }),
   });
 }

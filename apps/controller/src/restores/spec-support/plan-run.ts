@@ -1,5 +1,5 @@
 import { type ControllerConfig } from '@etcd-kloset/platform';
-import { resourcePath } from '../../resources/api-group.ts';
+import { buildResourcePath } from '../../resources/api-group.ts';
 import { type Plan, type RestoreRun, type RestoreSpec } from '../../resources/restore-run.ts';
 import { planRestore } from '../plan/plan-restore.ts';
 import { classifyFailure } from '../../restore-failure.ts';
@@ -28,7 +28,7 @@ export async function planRun(add: (kube: MemoryKube) => void, given: PlanCase =
   for (let round = 0; round < 3; round++) runControllers(kube, () => undefined);
   given.change?.(kube);
   const from = { cluster: `${NAMESPACE}.etcd`, snapshot: 'latest', ...given.from };
-  const path = resourcePath('restoreruns', { namespace: NAMESPACE, name: 'undo' });
+  const path = buildResourcePath('restoreruns', { namespace: NAMESPACE, name: 'undo' });
   const run = kube.apply<RestoreRun>(path, { spec: { from, into } });
   const { version } = kube;
   const config = buildConfig(given.rule);

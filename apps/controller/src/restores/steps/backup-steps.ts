@@ -6,7 +6,14 @@ import { type BackupRecord } from '../../resources/restore-run.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
 import { advanceBackupRun, toFailedStatus } from '../../runs/advance-run.ts';
 import { chooseUsers, requireAcceptedUsers, TURN_OFF_ADVICE } from '../choose-users.ts';
-import { done, measureStepMs, type Step, type StepContext, waiting, warned } from './step.ts';
+import {
+  doneResult,
+  measureStepMs,
+  type Step,
+  type StepContext,
+  waitingResult,
+  warningResult,
+} from './step.ts';
 
 const PIN_DAYS = 30;
 /** How long a run waits for the backup services to react. The old volumes protect it without them. */
@@ -31,23 +38,23 @@ export const readUsers: Step = async (context) => {
     destinationCluster === undefined || users === 'none' || plan.users?.live === 'disabled'
       ? { backup: undefined, waitsFor: undefined }
       : await attemptBackup(context, 'users', status.usersBackup);
-  if (waitsFor !== undefined) return waiting(waitsFor, { usersBackup });
+  if (waitsFor !== undefined) return waitingResult(waitsFor, { usersBackup });
   const { cluster, store, snapshot } = plan.point;
   const { needsBackup, enabled, live, usersFrom, summary } = requireAcceptedUsers(
     await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users }),
   );
-  const refuse = (message: string): RestoreFailure =>
+  const authenticationFailure = (message: string): RestoreFailure =>
     new RestoreFailure('restore-run.authentication', message);
   if (needsBackup)
-    throw refuse(
+    throw authenticationFailure(
       `No backup has etcd's current users, so they cannot be kept. ${describeFailure(usersBackup)}`.trim(),
     );
   const isUnknown = live === 'unknown' && usersBackup?.snapshot === undefined;
   if (isUnknown && enabled === false && users !== 'none' && plan.destination.expectsAuthentication === true)
-    throw refuse(
+    throw authenticationFailure(
       `This etcd probably has authentication enabled, but it does not answer, and no backup has its users. ${TURN_OFF_ADVICE}`,
     );
-  return done(`Users: ${summary}.`, { usersBackup, usersFrom });
+  return doneResult(`Users: ${summary}.`, { usersBackup, usersFrom });
 };
 
 /** The BackupTarget reconciler sees that this step has started, and registers the clusters as paused. */
@@ -69,21 +76,22 @@ export const pauseBackups: Step = async (context) => {
     obstacle = describeError(error);
   }
   if (obstacle === undefined)
-    return done(clusters.length === 0 ? NO_TARGET : `Paused the backups of ${clusters.join(', ')}.`);
+    return doneResult(clusters.length === 0 ? NO_TARGET : `Paused the backups of ${clusters.join(', ')}.`);
   return measureStepMs(context) < WAIT_MS
-    ? waiting(obstacle)
-    : warned(`Backups could not be paused: ${obstacle}`);
+    ? waitingResult(obstacle)
+    : warningResult(`Backups could not be paused: ${obstacle}`);
 };
 
 /** Backs etcd up after its clients have stopped. A tenant's rollback needs this snapshot; other runs have the old volumes. */
 export const takeSafetyBackup: Step = async (context) => {
   const { plan, status } = context;
   const isTenant = plan.destination.tenant !== undefined;
-  if (listClusters(context).length === 0) return warned(`${NO_TARGET} Only the old volumes keep its data.`);
+  if (listClusters(context).length === 0)
+    return warningResult(`${NO_TARGET} Only the old volumes keep its data.`);
   const { backup: safetyBackup, waitsFor } = (await isStillWithoutQuorum(context))
     ? { backup: status.usersBackup!, waitsFor: undefined }
     : await (isTenant ? advanceBackup : attemptBackup)(context, 'safety', status.safetyBackup);
-  if (waitsFor !== undefined) return waiting(waitsFor, { safetyBackup });
+  if (waitsFor !== undefined) return waitingResult(waitsFor, { safetyBackup });
   const { snapshot, proof } = safetyBackup;
   if (isTenant && proof !== 'proven')
     throw new RestoreFailure(
@@ -91,12 +99,12 @@ export const takeSafetyBackup: Step = async (context) => {
       `There is no verified backup to roll back to. ${describeFailure(safetyBackup)}`,
     );
   if (snapshot === undefined)
-    return warned(`Only the old volumes keep etcd's data. ${describeFailure(safetyBackup)}`, {
+    return warningResult(`Only the old volumes keep etcd's data. ${describeFailure(safetyBackup)}`, {
       safetyBackup,
     });
-  await pin(context, snapshot, QUEUE_PIN_MS).catch(() => undefined);
+  await pinBackup(context, snapshot, QUEUE_PIN_MS).catch(() => undefined);
   const kind = proof === 'proven' ? 'snapshot' : 'unverified snapshot';
-  return done(`The ${kind} ${snapshot} has the state before the restore.`, { safetyBackup });
+  return doneResult(`The ${kind} ${snapshot} has the state before the restore.`, { safetyBackup });
 };
 
 /** Such a cluster has accepted no write since the backup of its users, so a second backup would only prolong the outage. */
@@ -114,15 +122,15 @@ async function isStillWithoutQuorum(context: StepContext): Promise<boolean> {
 /** Confirms the pin that {@link takeSafetyBackup} has queued. */
 export const pinSafetyBackup: Step = async (context) => {
   const { safetyBackup } = context.status;
-  if (safetyBackup?.snapshot === undefined) return done('There is no safety backup.');
-  const result = await pin(context, safetyBackup.snapshot).catch((error: unknown) => ({
+  if (safetyBackup?.snapshot === undefined) return doneResult('There is no safety backup.');
+  const result = await pinBackup(context, safetyBackup.snapshot).catch((error: unknown) => ({
     failure: describeError(error),
   }));
   if ('pinnedUntil' in result)
-    return done(`Retention keeps it until ${result.pinnedUntil}.`, {
+    return doneResult(`Retention keeps it until ${result.pinnedUntil}.`, {
       safetyBackup: { ...safetyBackup, ...result },
     });
-  return warned(
+  return warningResult(
     `Pin the safety backup ${safetyBackup.snapshot} yourself, or retention may forget it: ${result.failure}`,
   );
 };
@@ -131,36 +139,42 @@ export const pinSafetyBackup: Step = async (context) => {
 export const requestBackup: Step = async (context) => {
   const { api, run, plan, status } = context;
   const [cluster, ...otherClusters] = listClusters(context);
-  if (cluster === undefined) return done(NO_TARGET);
+  if (cluster === undefined) return doneResult(NO_TARGET);
   try {
     // After a rollback the members are only starting. A cluster that had no quorum before is not waited for.
     const isStarting = status.phase === 'RollingBack' && plan.users?.live !== 'unknown';
     if (isStarting && measureStepMs(context) < WAIT_MS && (await api.probe(cluster)).quorum !== true)
-      return waiting('Waiting until etcd has a quorum again.');
+      return waitingResult('Waiting until etcd has a quorum again.');
     const { backup: finalBackup } = await advanceBackup(context, 'final', status.finalBackup);
     for (const otherCluster of otherClusters)
       await api.backUp(otherCluster, `${run.metadata.uid!}-${otherCluster}`).catch(ignoreFinalError);
-    return done('Requested a backup.', { finalBackup });
+    return doneResult('Requested a backup.', { finalBackup });
   } catch (error) {
-    return done(`The backup will be requested again: ${describeError(error)}`);
+    return doneResult(`The backup will be requested again: ${describeError(error)}`);
   }
 };
 
 export const awaitBackup: Step = async (context) => {
   const { status } = context;
-  if (listClusters(context).length === 0) return warned(`${NO_TARGET} Create one.`);
+  if (listClusters(context).length === 0) return warningResult(`${NO_TARGET} Create one.`);
   const {
     backup: finalBackup,
     waitsFor,
     isStalled,
   } = await advanceBackup(context, 'final', status.finalBackup);
   // The old cluster may have been broken to begin with. The job keeps retrying after the run.
-  const givesUp = status.phase === 'RollingBack' && isStalled === true && measureStepMs(context) > WAIT_MS;
-  if (waitsFor !== undefined && !givesUp) return waiting(waitsFor, { finalBackup });
+  const shouldGiveUp =
+    status.phase === 'RollingBack' && isStalled === true && measureStepMs(context) > WAIT_MS;
+  if (waitsFor !== undefined && !shouldGiveUp) return waitingResult(waitsFor, { finalBackup });
   if (finalBackup.proof === 'proven')
-    return done(`The snapshot ${finalBackup.snapshot!} has the data that etcd now serves.`, { finalBackup });
+    return doneResult(`The snapshot ${finalBackup.snapshot!} has the data that etcd now serves.`, {
+      finalBackup,
+    });
   const message = `No verified backup has the data that etcd now serves. ${waitsFor ?? describeFailure(finalBackup)}`;
-  return warned(message, { finalBackup, error: status.error ?? { code: 'restore-run.no-backup', message } });
+  return warningResult(message, {
+    finalBackup,
+    error: status.error ?? { code: 'restore-run.no-backup', message },
+  });
 };
 
 const NO_TARGET = 'No BackupTarget backs this etcd up.';
@@ -225,14 +239,18 @@ async function attemptBackup(
 }
 
 /** The expiry follows from the approval, so that a repeated request changes nothing. */
-async function pin(
+async function pinBackup(
   context: StepContext,
   snapshot: string,
   timeoutMs?: number,
 ): Promise<{ readonly pinnedUntil: string }> {
-  const until = new Date(Date.parse(context.status.approval!.at) + PIN_DAYS * 86_400_000).toISOString();
-  const { state } = await context.api.pin(snapshot, { cluster: listClusters(context)[0]!, until, timeoutMs });
-  if (state === 'done') return { pinnedUntil: until };
+  const pinnedUntil = new Date(Date.parse(context.status.approval!.at) + PIN_DAYS * 86_400_000).toISOString();
+  const { state } = await context.api.pin(snapshot, {
+    cluster: listClusters(context)[0]!,
+    until: pinnedUntil,
+    timeoutMs,
+  });
+  if (state === 'done') return { pinnedUntil };
   throw new Error('The maintenance worker has not applied the pin.');
 }
 

@@ -8,10 +8,16 @@
  */
 import { hasKubeStatus } from '../../errors.ts';
 import { type KubeRequests } from '../../kube/kube-client.ts';
-import { type Claim, type ClaimSpec, objectPath, type Volume, volumePath } from '../../kube/workloads.ts';
+import {
+  type Claim,
+  type ClaimSpec,
+  buildObjectPath,
+  type Volume,
+  buildVolumePath,
+} from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
-import { done, type StepContext, type StepResult, waiting } from './step.ts';
+import { doneResult, type StepContext, type StepResult, waitingResult } from './step.ts';
 
 /** Changing this annotation makes Kubernetes look at a pending claim at once, instead of within 15 seconds. */
 export const VOLUME_VERSION = `${GROUP}/volume-version`;
@@ -28,7 +34,7 @@ export async function bindVolume(
   manifest: ClaimManifest,
 ): Promise<StepResult> {
   const { name } = manifest.metadata;
-  const volume = await kube.get<Volume>(volumePath(volumeName));
+  const volume = await kube.get<Volume>(buildVolumePath(volumeName));
   const { claimRef, storageClassName = '' } = volume.spec;
   if (claimRef !== undefined && claimRef.namespace !== namespace)
     throw new RestoreFailure(
@@ -36,33 +42,36 @@ export async function bindVolume(
       `The volume ${volumeName} now belongs to the namespace ${claimRef.namespace}.`,
     );
   const readClaim = (claim: string): Promise<Claim | undefined> =>
-    kube.find(objectPath('PersistentVolumeClaim', namespace, claim));
+    kube.find(buildObjectPath('PersistentVolumeClaim', namespace, claim));
   const claim = await readClaim(name);
   const holder =
     claimRef === undefined || claimRef.name === name ? undefined : await readClaim(claimRef.name);
-  const isRight = claim?.spec.volumeName === volumeName && claim.metadata.deletionTimestamp === undefined;
-  const blocking = [
-    isRight ? undefined : claim,
+  const isBoundToVolume =
+    claim?.spec.volumeName === volumeName && claim.metadata.deletionTimestamp === undefined;
+  const blockingClaims = [
+    isBoundToVolume ? undefined : claim,
     holder?.spec.volumeName === volumeName ? holder : undefined,
   ].filter((each) => each !== undefined);
-  const stray = blocking.find(
+  const strayClaim = blockingClaims.find(
     ({ spec }) => spec.volumeName !== undefined && !listVolumes(status).includes(spec.volumeName),
   );
-  if (stray !== undefined) {
-    const strayVolumes = [...(status.strayVolumes ?? []), stray.spec.volumeName!];
-    return waiting(`The claim ${stray.metadata.name} has another volume than planned.`, { strayVolumes });
+  if (strayClaim !== undefined) {
+    const strayVolumes = [...(status.strayVolumes ?? []), strayClaim.spec.volumeName!];
+    return waitingResult(`The claim ${strayClaim.metadata.name} has another volume than planned.`, {
+      strayVolumes,
+    });
   }
-  for (const each of blocking) await releaseClaim(kube, each);
-  if (blocking[0] !== undefined)
-    return waiting(`Waiting until the claim ${blocking[0].metadata.name} is deleted.`);
+  for (const blockingClaim of blockingClaims) await releaseClaim(kube, blockingClaim);
+  if (blockingClaims[0] !== undefined)
+    return waitingResult(`Waiting until the claim ${blockingClaims[0].metadata.name} is deleted.`);
 
-  const claims = objectPath('PersistentVolumeClaim', namespace);
+  const claims = buildObjectPath('PersistentVolumeClaim', namespace);
   const spec = { ...manifest.spec, selector: undefined, storageClassName, volumeName };
   const { metadata, status: state } = claim ?? (await kube.create<Claim>(claims, { ...manifest, spec }));
   const { resourceVersion } = volume.metadata;
   if (claimRef?.uid !== metadata.uid) {
     await kube
-      .patch(volumePath(volumeName), {
+      .patch(buildVolumePath(volumeName), {
         metadata: { resourceVersion },
         spec: { claimRef: { namespace, name, uid: metadata.uid, resourceVersion: null } },
       })
@@ -70,13 +79,13 @@ export async function bindVolume(
         if (!hasKubeStatus(error, 409)) throw error;
       });
   } else if (state?.phase === 'Bound') {
-    if (volume.status?.phase === 'Bound') return done('');
+    if (volume.status?.phase === 'Bound') return doneResult('');
   } else if (metadata.annotations?.[VOLUME_VERSION] !== resourceVersion) {
     await kube.patch(`${claims}/${name}`, {
       metadata: { annotations: { [VOLUME_VERSION]: resourceVersion } },
     });
   }
-  return waiting(`Binding the volume ${volumeName} to the claim ${name}.`);
+  return waitingResult(`Binding the volume ${volumeName} to the claim ${name}.`);
 }
 
 /** Lists every volume that the run has seen. */
@@ -91,12 +100,12 @@ export function listVolumes({ volumes = [], strayVolumes = [] }: StepContext['st
 export async function releaseClaim(kube: KubeRequests, { metadata, spec }: Claim): Promise<void> {
   if (metadata.deletionTimestamp !== undefined) return;
   const volume =
-    spec.volumeName === undefined ? undefined : await kube.find<Volume>(volumePath(spec.volumeName));
+    spec.volumeName === undefined ? undefined : await kube.find<Volume>(buildVolumePath(spec.volumeName));
   if (volume !== undefined && volume.spec.claimRef?.uid === metadata.uid)
     await setReclaimPolicy(kube, volume.metadata.name, 'Retain');
   // The precondition fails if the claim was bound or replaced in the meantime.
   const preconditions = { uid: metadata.uid, resourceVersion: metadata.resourceVersion };
-  await kube.removeIfPresent(objectPath('PersistentVolumeClaim', metadata.namespace!, metadata.name), {
+  await kube.removeIfPresent(buildObjectPath('PersistentVolumeClaim', metadata.namespace!, metadata.name), {
     preconditions,
   });
 }
@@ -106,7 +115,7 @@ export async function setReclaimPolicy(
   volumeName: string,
   policy: string,
 ): Promise<void> {
-  const { spec } = await kube.get<Volume>(volumePath(volumeName));
+  const { spec } = await kube.get<Volume>(buildVolumePath(volumeName));
   if (spec.persistentVolumeReclaimPolicy !== policy)
-    await kube.patch(volumePath(volumeName), { spec: { persistentVolumeReclaimPolicy: policy } });
+    await kube.patch(buildVolumePath(volumeName), { spec: { persistentVolumeReclaimPolicy: policy } });
 }

@@ -1,12 +1,12 @@
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { isNodeLost } from '../../kube/nodes.ts';
-import { objectPath, type Pod } from '../../kube/workloads.ts';
+import { buildObjectPath, type Pod } from '../../kube/workloads.ts';
 
 /** The kubelet kills a pod at its `deletionTimestamp`. One that remains this much longer hangs, usually on its disk. */
 const OVERDUE_MS = 30_000;
 
 export async function deletePod(kube: KubeRequests, { metadata }: Pod, options: object = {}): Promise<void> {
-  await kube.removeIfPresent(objectPath('Pod', metadata.namespace!, metadata.name), {
+  await kube.removeIfPresent(buildObjectPath('Pod', metadata.namespace!, metadata.name), {
     ...options,
     preconditions: { uid: metadata.uid },
   });

@@ -3,11 +3,11 @@ import { hasKubeStatus, KubeApiError } from '../../errors.ts';
 import {
   formatSelector,
   listPodNames,
-  objectPath,
+  buildObjectPath,
   type Pod,
   type StatefulSet,
 } from '../../kube/workloads.ts';
-import { done, measureStepMs, type Step, waiting, warned } from './step.ts';
+import { doneResult, measureStepMs, type Step, waitingResult, warningResult } from './step.ts';
 import { startEtcd } from './workload-steps.ts';
 
 /** The time that Kubernetes gets to create all pods by itself. */
@@ -20,26 +20,32 @@ const ORDERED_START_MS = 20_000;
  */
 export const restartEtcd: Step = async (context) => {
   const { kube, namespace, plan } = context;
-  const started = await startEtcd(context);
+  const startResult = await startEtcd(context);
   const set = await kube.find<StatefulSet>(
-    objectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
+    buildObjectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
   );
-  if (set === undefined || set.spec.podManagementPolicy === 'Parallel') return started;
-  const { items } = await kube.list<Pod>(objectPath('Pod', namespace), formatSelector(set.spec.selector));
-  const missing = listPodNames(set).filter((name) => !items.some(({ metadata }) => metadata.name === name));
-  if (missing.length === 0) return started;
+  if (set === undefined || set.spec.podManagementPolicy === 'Parallel') return startResult;
+  const { items } = await kube.list<Pod>(
+    buildObjectPath('Pod', namespace),
+    formatSelector(set.spec.selector),
+  );
+  const missingPods = listPodNames(set).filter(
+    (name) => !items.some(({ metadata }) => metadata.name === name),
+  );
+  if (missingPods.length === 0) return startResult;
   if (measureStepMs(context) < ORDERED_START_MS)
-    return waiting(`Waiting until the pod ${missing[0]!} is created.`);
+    return waitingResult(`Waiting until the pod ${missingPods[0]!} is created.`);
   try {
-    for (const name of missing) await kube.create(objectPath('Pod', namespace), buildMemberPod(set, name));
+    for (const name of missingPods)
+      await kube.create(buildObjectPath('Pod', namespace), buildMemberPod(set, name));
   } catch (error) {
     if (!(error instanceof KubeApiError) || error.retryable || hasKubeStatus(error, 409)) throw error;
-    return warned(
-      `${missing.join(', ')} cannot start until the members before them are ready. ${describeError(error)}`,
+    return warningResult(
+      `${missingPods.join(', ')} cannot start until the members before them are ready. ${describeError(error)}`,
     );
   }
-  return done(
-    `${started.message} Created ${missing.join(', ')} without waiting for the members before them.`,
+  return doneResult(
+    `${startResult.message} Created ${missingPods.join(', ')} without waiting for the members before them.`,
   );
 };
 

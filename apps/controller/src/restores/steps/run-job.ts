@@ -1,10 +1,16 @@
 import { type KubeObject } from '../../kube/kube-object.ts';
-import { type Job, objectPath, type Pod } from '../../kube/workloads.ts';
+import { type Job, buildObjectPath, type Pod } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
-import { buildJob, buildOwnedMetadata, type JobDescription, nameJob, RUN_LABEL } from '../job-manifest.ts';
+import {
+  buildJob,
+  buildOwnedMetadata,
+  type JobDescription,
+  buildJobName,
+  RUN_LABEL,
+} from '../job-manifest.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
 import { forceOutIfStuck } from './end-pods.ts';
-import { done, type StepContext, type StepResult, waiting } from './step.ts';
+import { doneResult, type StepContext, type StepResult, waitingResult } from './step.ts';
 
 const EXPIRES_AT = `${GROUP}/expires-at`;
 /** The kubelet takes a minute or two to update a mounted Secret. */
@@ -17,18 +23,19 @@ const RENEW_BEFORE_MS = 5 * 60_000;
  */
 export async function runJob(context: StepContext, description: JobDescription): Promise<StepResult> {
   const { kube, namespace } = context;
-  const name = nameJob(context, description.suffix);
-  const job = await kube.find<Job>(objectPath('Job', namespace, name));
-  if (job?.metadata.deletionTimestamp !== undefined) return waiting(`The Job ${name} is being replaced.`);
+  const name = buildJobName(context, description.suffix);
+  const job = await kube.find<Job>(buildObjectPath('Job', namespace, name));
+  if (job?.metadata.deletionTimestamp !== undefined)
+    return waitingResult(`The Job ${name} is being replaced.`);
   const endCondition = job?.status?.conditions?.find(
     ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
   );
   // The Job comes first, because `removeJobs` finds a ticket only through its Job. The pod waits for the Secret.
-  if (job === undefined) await kube.create(objectPath('Job', namespace), buildJob(context, description));
+  if (job === undefined) await kube.create(buildObjectPath('Job', namespace), buildJob(context, description));
   if (endCondition === undefined) await provideTicket(context, name, description.download);
-  if (job === undefined) return waiting(`The Job ${name} is starting.`);
+  if (job === undefined) return waitingResult(`The Job ${name} is starting.`);
   const { items } = await kube.list<Pod>(
-    objectPath('Pod', namespace),
+    buildObjectPath('Pod', namespace),
     `batch.kubernetes.io/controller-uid=${job.metadata.uid!}`,
   );
   const detail = describePodStatus(
@@ -37,9 +44,9 @@ export async function runJob(context: StepContext, description: JobDescription):
       .at(-1),
   );
   if (endCondition === undefined && items.length === 0)
-    return waiting(`The Job ${name} has no pod yet. Its events show why.`);
-  if (endCondition === undefined) return waiting(`The Job ${name} is running. ${detail}`.trim());
-  if (endCondition.type === 'Complete') return done(detail);
+    return waitingResult(`The Job ${name} has no pod yet. Its events show why.`);
+  if (endCondition === undefined) return waitingResult(`The Job ${name} is running. ${detail}`.trim());
+  if (endCondition.type === 'Complete') return doneResult(detail);
   throw new RestoreFailure(
     'restore-run.job-failed',
     `The Job ${name} failed. ${detail || (endCondition.message ?? '')}`,
@@ -53,9 +60,10 @@ async function provideTicket(
   download: JobDescription['download'],
 ): Promise<void> {
   if (download === undefined) return;
-  const path = objectPath('Secret', namespace, name);
-  const existing = await kube.find<KubeObject>(path);
-  if (Date.parse(existing?.metadata.annotations?.[EXPIRES_AT] ?? '') > Date.now() + RENEW_BEFORE_MS) return;
+  const path = buildObjectPath('Secret', namespace, name);
+  const existingSecret = await kube.find<KubeObject>(path);
+  if (Date.parse(existingSecret?.metadata.annotations?.[EXPIRES_AT] ?? '') > Date.now() + RENEW_BEFORE_MS)
+    return;
   const { snapshot, ...request } = download;
   const { ticket, expiresAt } = await api.issueTicket(snapshot, {
     ...request,
@@ -66,15 +74,15 @@ async function provideTicket(
     metadata: { ...buildOwnedMetadata(run, name), annotations: { [EXPIRES_AT]: expiresAt } },
     stringData: { ticket },
   };
-  await (existing === undefined
-    ? kube.create(objectPath('Secret', namespace), secret)
+  await (existingSecret === undefined
+    ? kube.create(buildObjectPath('Secret', namespace), secret)
     : kube.replace(path, secret));
 }
 
 /** Returns the pod's result or error, or why it does not run. */
 function describePodStatus(pod: Pod | undefined): string {
-  const { waiting: pending, terminated } = pod?.status?.containerStatuses?.[0]?.state ?? {};
-  const unscheduled = pod?.status?.conditions?.find(
+  const { waiting: waitingState, terminated } = pod?.status?.containerStatuses?.[0]?.state ?? {};
+  const unscheduledCondition = pod?.status?.conditions?.find(
     ({ type, status }) => type === 'PodScheduled' && status === 'False',
   );
   const terminationMessage =
@@ -82,8 +90,8 @@ function describePodStatus(pod: Pod | undefined): string {
   return (
     pod?.status?.message ??
     terminationMessage ??
-    pending?.message ??
-    unscheduled?.message ??
+    waitingState?.message ??
+    unscheduledCondition?.message ??
     ''
   ).trim();
 }
@@ -91,19 +99,19 @@ function describePodStatus(pod: Pod | undefined): string {
 /** Deletes the run's Jobs and their tickets. It is done when their pods are gone, so that they write and mount nothing any more. */
 export async function removeJobs({ kube, namespace, run, plan }: StepContext): Promise<StepResult> {
   const selector = `${RUN_LABEL}=${run.metadata.uid!}`;
-  const jobs = (await kube.list<Job>(objectPath('Job', namespace), selector)).items;
+  const jobs = (await kube.list<Job>(buildObjectPath('Job', namespace), selector)).items;
   for (const { metadata } of jobs) {
-    await kube.removeIfPresent(objectPath('Secret', namespace, metadata.name));
+    await kube.removeIfPresent(buildObjectPath('Secret', namespace, metadata.name));
     if (metadata.deletionTimestamp === undefined)
-      await kube.removeIfPresent(objectPath('Job', namespace, metadata.name), {
+      await kube.removeIfPresent(buildObjectPath('Job', namespace, metadata.name), {
         propagationPolicy: 'Foreground',
       });
   }
-  const pods = (await kube.list<Pod>(objectPath('Pod', namespace), selector)).items;
+  const pods = (await kube.list<Pod>(buildObjectPath('Pod', namespace), selector)).items;
   // A tenant's Job that survived on a lost node could still write keys.
   if (plan.destination.tenant === undefined) for (const pod of pods) await forceOutIfStuck(kube, pod);
-  const [remaining] = [...pods, ...jobs];
-  return remaining === undefined
-    ? done('The Jobs are deleted.')
-    : waiting(`Waiting until ${remaining.metadata.name} is deleted.`);
+  const [remainingObject] = [...pods, ...jobs];
+  return remainingObject === undefined
+    ? doneResult('The Jobs are deleted.')
+    : waitingResult(`Waiting until ${remainingObject.metadata.name} is deleted.`);
 }

@@ -35,12 +35,12 @@ export interface StepResult {
  */
 export type Step = (context: StepContext) => Promise<StepResult>;
 
-export function done(message: string, record?: StepResult['record']): StepResult {
+export function doneResult(message: string, record?: StepResult['record']): StepResult {
   return { isDone: true, message, record };
 }
 
 /** Ends a step that did not get its result, although the run can go on. */
-export function warned(message: string, record?: StepResult['record']): StepResult {
+export function warningResult(message: string, record?: StepResult['record']): StepResult {
   return { isDone: true, isWarning: true, message, record };
 }
 
@@ -49,13 +49,13 @@ export function measureStepMs({ status }: StepContext): number {
   return Date.now() - Date.parse(status.steps!.at(-1)!.startedAt);
 }
 
-export function waiting(message: string, record?: StepResult['record']): StepResult {
+export function waitingResult(message: string, record?: StepResult['record']): StepResult {
   return { isDone: false, message, record };
 }
 
 /** Done if all results are. Otherwise it waits for the first that is not. */
 export function combineResults(results: readonly StepResult[], message: string): StepResult {
-  return results.find(({ isDone }) => !isDone) ?? done(message);
+  return results.find(({ isDone }) => !isDone) ?? doneResult(message);
 }
 
 /** Like `Promise.all`, but it waits for every task even if one fails, so that no request outlives its step. */

@@ -12,11 +12,11 @@ import { stopClients } from './workload-steps.ts';
 
 export function describeTenantJob(context: PlanContext, mode: ReplacePrefixTask['mode']): JobDescription {
   const { run, plan } = context;
-  const { prefix, ...shared } = plan.destination.tenant!;
+  const { prefix, ...sharedFields } = plan.destination.tenant!;
   const { cluster, store, snapshot, revision } = plan.point;
   const point =
     mode === 'undo'
-      ? { ...shared, snapshot: run.status!.safetyBackup!.snapshot! }
+      ? { ...sharedFields, snapshot: run.status!.safetyBackup!.snapshot! }
       : { cluster, store, snapshot, revision };
   return {
     suffix: mode,

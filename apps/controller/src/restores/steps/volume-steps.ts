@@ -1,4 +1,10 @@
-import { type Claim, objectPath, type StatefulSet, type Volume, volumePath } from '../../kube/workloads.ts';
+import {
+  type Claim,
+  buildObjectPath,
+  type StatefulSet,
+  type Volume,
+  buildVolumePath,
+} from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import {
   type MemberPlan,
@@ -26,12 +32,12 @@ import {
 import { removeJobs, runJob } from './run-job.ts';
 import {
   combineResults,
-  done,
+  doneResult,
   settleAll,
   type Step,
   type StepContext,
   type StepResult,
-  waiting,
+  waitingResult,
 } from './step.ts';
 import { stopClients, stopEtcd } from './workload-steps.ts';
 
@@ -39,12 +45,16 @@ import { stopClients, stopEtcd } from './workload-steps.ts';
 export const START_REVISION = `${GROUP}/start-revision`;
 
 /** Names the claim that holds a member's restored volume before the swap, or its old volume afterwards. */
-export function nameSpareClaim({ id }: Pick<Plan, 'id'>, claim: string, role: 'restore' | 'before'): string {
+export function buildSpareClaimName(
+  { id }: Pick<Plan, 'id'>,
+  claim: string,
+  role: 'restore' | 'before',
+): string {
   return `${claim}-${role}-${id.slice(0, 6)}`;
 }
 
 /** The labels by which an operator selects the spare claims of one run. */
-function labelSpareClaim({ id }: Plan, role: 'restore' | 'before'): Record<string, string> {
+function buildSpareClaimLabels({ id }: Plan, role: 'restore' | 'before'): Record<string, string> {
   return { [`${GROUP}/plan`]: id, [`${GROUP}/data`]: role };
 }
 
@@ -55,8 +65,8 @@ export function buildNewClaim(plan: Plan, { claim, claimAnnotations, claimSpec }
   );
   return {
     metadata: {
-      name: nameSpareClaim(plan, claim, 'restore'),
-      labels: labelSpareClaim(plan, 'restore'),
+      name: buildSpareClaimName(plan, claim, 'restore'),
+      labels: buildSpareClaimLabels(plan, 'restore'),
       annotations: Object.fromEntries(annotations),
     },
     spec: claimSpec,
@@ -91,7 +101,7 @@ export function describeFillJob(context: PlanContext, index: number): JobDescrip
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
     download: { cluster, store, snapshot, revision, usersFrom: context.run.status?.usersFrom },
-    volume: { claim: nameSpareClaim(plan, claim, 'restore'), nodes },
+    volume: { claim: buildSpareClaimName(plan, claim, 'restore'), nodes },
   };
 }
 
@@ -103,7 +113,7 @@ export const fillVolumes: Step = async (context) => {
     members.map(async (member, index) => {
       const claim = buildNewClaim(plan, member);
       if ((await readClaim(context, claim.metadata.name)) === undefined)
-        await kube.create(objectPath('PersistentVolumeClaim', namespace), claim);
+        await kube.create(buildObjectPath('PersistentVolumeClaim', namespace), claim);
       return runJob(context, describeFillJob(context, index));
     }),
   );
@@ -117,37 +127,38 @@ export const fillVolumes: Step = async (context) => {
 };
 
 async function recordVolumes(context: StepContext, { claim, volume }: MemberPlan): Promise<MemberVolumes> {
-  const readVolume = (name: string): Promise<Volume> => context.kube.get(volumePath(name));
-  const record = ({ metadata, spec }: Volume): RecordedVolume => ({
+  const readVolume = (name: string): Promise<Volume> => context.kube.get(buildVolumePath(name));
+  const toRecordedVolume = ({ metadata, spec }: Volume): RecordedVolume => ({
     name: metadata.name,
     reclaimPolicy: spec.persistentVolumeReclaimPolicy,
   });
-  const name = nameSpareClaim(context.plan, claim, 'restore');
+  const name = buildSpareClaimName(context.plan, claim, 'restore');
   const filledClaim = await readClaim(context, name);
-  const restored =
+  const restoredVolume =
     filledClaim?.spec.volumeName === undefined ? undefined : await readVolume(filledClaim.spec.volumeName);
-  if (restored === undefined || restored.spec.claimRef?.uid !== filledClaim?.metadata.uid)
+  if (restoredVolume === undefined || restoredVolume.spec.claimRef?.uid !== filledClaim?.metadata.uid)
     throw new RestoreFailure('restore-run.changed', `The claim ${name} has lost its volume.`);
   return {
     claim,
-    restored: record(restored),
-    old: volume === undefined ? undefined : record(await readVolume(volume)),
+    restored: toRecordedVolume(restoredVolume),
+    old: volume === undefined ? undefined : toRecordedVolume(await readVolume(volume)),
   };
 }
 
 /** Compares the places of the new volumes with those of the old ones, and with the members' scheduling rules. */
 export const checkZones: Step = async ({ kube, namespace, plan, status }) => {
   const set = await kube.get<StatefulSet>(
-    objectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
+    buildObjectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
   );
-  const locate = async ({ name }: RecordedVolume): Promise<Location> =>
-    (await kube.find<Volume>(volumePath(name)))?.spec.nodeAffinity?.required?.nodeSelectorTerms;
-  const oldVolumes = await settleAll(status.volumes!.flatMap((each) => each.old ?? []).map(locate));
-  const restored = await settleAll(status.volumes!.map((each) => locate(each.restored)));
+  const locateVolume = async ({ name }: RecordedVolume): Promise<Location> =>
+    (await kube.find<Volume>(buildVolumePath(name)))?.spec.nodeAffinity?.required?.nodeSelectorTerms;
+  const oldVolumes = await settleAll(status.volumes!.flatMap((each) => each.old ?? []).map(locateVolume));
+  const restoredLocations = await settleAll(status.volumes!.map((each) => locateVolume(each.restored)));
   const placement = await Placement.read(kube, set);
-  const problem = placement.findObstacle(restored) ?? placement.findLostSpread(oldVolumes, restored);
+  const problem =
+    placement.findObstacle(restoredLocations) ?? placement.findLostSpread(oldVolumes, restoredLocations);
   if (problem === undefined)
-    return done('The members can start on the new volumes, which are as spread as the old ones.');
+    return doneResult('The members can start on the new volumes, which are as spread as the old ones.');
   throw new RestoreFailure(
     'restore-run.wrong-zone',
     `The new volumes are in the wrong places: ${problem}. The storage class needs volumeBindingMode WaitForFirstConsumer, and space in each zone.`,
@@ -156,12 +167,14 @@ export const checkZones: Step = async ({ kube, namespace, plan, status }) => {
 
 /** Protects all volumes from deletion, and removes the pods that still mount the new ones. */
 export const retainVolumes: Step = async (context) => {
-  for (const { old, restored } of context.status.volumes!) {
-    for (const { name } of old === undefined ? [restored] : [old, restored])
+  for (const { old: oldVolume, restored: restoredVolume } of context.status.volumes!) {
+    for (const { name } of oldVolume === undefined ? [restoredVolume] : [oldVolume, restoredVolume])
       await setReclaimPolicy(context.kube, name, 'Retain');
   }
-  const removed = await removeJobs(context);
-  return removed.isDone ? done('The old and the new volumes have the reclaim policy Retain.') : removed;
+  const removalResult = await removeJobs(context);
+  return removalResult.isDone
+    ? doneResult('The old and the new volumes have the reclaim policy Retain.')
+    : removalResult;
 };
 
 export const swapVolumes: Step = (context) =>
@@ -178,9 +191,9 @@ export const putBackVolumes: Step = (context) =>
     async (member, { old, restored }) => {
       if (old !== undefined) return bindVolume(context, old.name, buildMemberClaim(member));
       const claim = await readClaim(context, member.claim);
-      if (claim?.spec.volumeName !== restored.name) return done('');
+      if (claim?.spec.volumeName !== restored.name) return doneResult('');
       await releaseClaim(context.kube, claim);
-      return waiting(`Waiting until the claim ${member.claim} is deleted.`);
+      return waitingResult(`Waiting until the claim ${member.claim} is deleted.`);
     },
   );
 
@@ -218,11 +231,11 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
     const keptNames: string[] = [];
     const results = await forEachMember(context, async ({ claim, claimSpec }, volumes) => {
       const volume = volumes[unused];
-      if (volume === undefined) return done('');
-      const name = nameSpareClaim(plan, claim, role);
+      if (volume === undefined) return doneResult('');
+      const name = buildSpareClaimName(plan, claim, role);
       keptNames.push(name);
       return bindVolume(context, volume.name, {
-        metadata: { name, labels: labelSpareClaim(plan, role) },
+        metadata: { name, labels: buildSpareClaimLabels(plan, role) },
         spec: claimSpec,
       });
     });
@@ -239,13 +252,13 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
 
 /** Records the volumes that are left without a claim, because nothing else would ever delete them. */
 export const findReleasedVolumes: Step = async ({ kube, namespace, status }) => {
-  const released: string[] = [];
+  const releasedVolumes: string[] = [];
   for (const name of listVolumes(status)) {
-    const volume = await kube.find<Volume>(volumePath(name));
+    const volume = await kube.find<Volume>(buildVolumePath(name));
     if (volume?.spec.claimRef?.namespace === namespace && volume.status?.phase !== 'Bound')
-      released.push(name);
+      releasedVolumes.push(name);
   }
-  return done('', { releasedVolumes: released.length === 0 ? undefined : released });
+  return doneResult('', { releasedVolumes: releasedVolumes.length === 0 ? undefined : releasedVolumes });
 };
 
 /** For a restore that ends before the swap: deletes the new claims, which etcd has never used. */
@@ -253,11 +266,13 @@ export const discardNewVolumes: Step = async (context) => {
   const { kube, namespace, plan } = context;
   await resetReclaimPolicies(context);
   for (const { claim } of plan.destination.volumes!.members) {
-    const filledClaim = await readClaim(context, nameSpareClaim(plan, claim, 'restore'));
+    const filledClaim = await readClaim(context, buildSpareClaimName(plan, claim, 'restore'));
     if (filledClaim !== undefined && filledClaim.metadata.deletionTimestamp === undefined)
-      await kube.removeIfPresent(objectPath('PersistentVolumeClaim', namespace, filledClaim.metadata.name));
+      await kube.removeIfPresent(
+        buildObjectPath('PersistentVolumeClaim', namespace, filledClaim.metadata.name),
+      );
   }
-  return done('Deleted the new claims.');
+  return doneResult('Deleted the new claims.');
 };
 
 /** A volume that has lost its claim stays on Retain, because the policy Delete would destroy it at once. */
@@ -265,7 +280,7 @@ async function resetReclaimPolicies(context: StepContext): Promise<void> {
   for (const recordedVolume of (context.status.volumes ?? []).flatMap(({ old, restored }) =>
     [old ?? [], restored].flat(),
   )) {
-    const claimRef = (await context.kube.find<Volume>(volumePath(recordedVolume.name)))?.spec.claimRef;
+    const claimRef = (await context.kube.find<Volume>(buildVolumePath(recordedVolume.name)))?.spec.claimRef;
     const claim = claimRef && (await readClaim(context, claimRef.name));
     if (
       claim !== undefined &&
@@ -296,5 +311,5 @@ function buildMemberClaim(
 }
 
 function readClaim({ kube, namespace }: StepContext, name: string): Promise<Claim | undefined> {
-  return kube.find(objectPath('PersistentVolumeClaim', namespace, name));
+  return kube.find(buildObjectPath('PersistentVolumeClaim', namespace, name));
 }

@@ -1,20 +1,20 @@
 import { type KubeRequests } from '../../kube/kube-client.ts';
-import { formatSelector, objectPath, type Pod, type Workload } from '../../kube/workloads.ts';
+import { formatSelector, buildObjectPath, type Pod, type Workload } from '../../kube/workloads.ts';
 import { type Destination, type Pause, type Scalable } from '../../resources/restore-run.ts';
 import { findOwner } from '../../products/product-steps.ts';
 import { deletePod, forceOutIfStuck, isStranded } from './end-pods.ts';
-import { combineResults, done, settleAll, type Step, type StepResult, waiting } from './step.ts';
+import { combineResults, doneResult, settleAll, type Step, type StepResult, waitingResult } from './step.ts';
 
 const DRY_RUN = '?dryRun=All';
 
 export const pauseOperator: Step = async ({ kube, plan: { destination } }) => {
   for (const pause of destination.pauses) await setPauseField(kube, pause, pause.value);
-  return done(describePauses('Paused', destination.pauses));
+  return doneResult(describePauses('Paused', destination.pauses));
 };
 
 export const resumeOperator: Step = async ({ kube, plan: { destination } }) => {
   for (const pause of destination.pauses) await setPauseField(kube, pause, pause.previous);
-  return done(describePauses('Resumed', destination.pauses));
+  return doneResult(describePauses('Resumed', destination.pauses));
 };
 
 export const stopClients: Step = async ({ kube, plan: { destination } }) => {
@@ -24,18 +24,18 @@ export const stopClients: Step = async ({ kube, plan: { destination } }) => {
 
 export const startClients: Step = async ({ kube, plan: { destination } }) => {
   await settleAll(destination.clients.map((client) => scaleWorkload(kube, client, client.replicas)));
-  return done(describeWorkloads('Started', destination.clients));
+  return doneResult(describeWorkloads('Started', destination.clients));
 };
 
 /** It comes after the operator is resumed, because a client may need the operator to recreate its etcd user. */
 export const awaitClients: Step = async ({ kube, run, plan: { destination } }) => {
   if (run.metadata.deletionTimestamp !== undefined)
-    return done('The run was deleted, so it does not wait for the clients.');
+    return doneResult('The run was deleted, so it does not wait for the clients.');
   const results = await settleAll(
     destination.clients.map(async ({ kind, namespace, name, replicas }) => {
-      const workload = await kube.find<Workload>(objectPath(kind, namespace, name));
+      const workload = await kube.find<Workload>(buildObjectPath(kind, namespace, name));
       const isServing = workload === undefined || replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
-      return isServing ? done('') : waiting(`No pod of the ${kind} ${name} is ready.`);
+      return isServing ? doneResult('') : waitingResult(`No pod of the ${kind} ${name} is ready.`);
     }),
   );
   return combineResults(results, 'The clients are ready.');
@@ -47,7 +47,7 @@ export const stopEtcd: Step = ({ kube, plan }) =>
 export const startEtcd: Step = async ({ kube, plan }) => {
   const { statefulSet } = plan.destination.volumes!;
   await scaleWorkload(kube, statefulSet, statefulSet.replicas);
-  return done(describeWorkloads('Started', [statefulSet]));
+  return doneResult(describeWorkloads('Started', [statefulSet]));
 };
 
 /**
@@ -61,10 +61,13 @@ export async function rehearseStop(
   { pauses, clients, volumes }: Destination,
 ): Promise<void> {
   for (const pause of pauses) await setPauseField(kube, pause, pause.value, DRY_RUN);
-  for (const scalable of volumes === undefined ? clients : [...clients, volumes.statefulSet]) {
-    const workload = await scaleWorkload(kube, scalable, 0, DRY_RUN);
+  for (const scalableWorkload of volumes === undefined ? clients : [...clients, volumes.statefulSet]) {
+    const workload = await scaleWorkload(kube, scalableWorkload, 0, DRY_RUN);
     if (workload !== undefined)
-      await kube.list(objectPath('Pod', scalable.namespace), formatSelector(workload.spec.selector));
+      await kube.list(
+        buildObjectPath('Pod', scalableWorkload.namespace),
+        formatSelector(workload.spec.selector),
+      );
   }
 }
 
@@ -79,26 +82,26 @@ async function stopWorkload(
 ): Promise<StepResult> {
   const { kind, namespace, name } = scalable;
   const workload = await scaleWorkload(kube, scalable, 0);
-  if (workload === undefined) return done(`The ${kind} ${name} no longer exists.`);
+  if (workload === undefined) return doneResult(`The ${kind} ${name} no longer exists.`);
   const { metadata, spec, status } = workload;
   if (spec.replicas !== 0 || (status?.observedGeneration ?? 0) < metadata.generation!)
-    return waiting(`Stopping the ${kind} ${name}.`);
-  const { items } = await kube.list<Pod>(objectPath('Pod', namespace), formatSelector(spec.selector));
+    return waitingResult(`Stopping the ${kind} ${name}.`);
+  const { items } = await kube.list<Pod>(buildObjectPath('Pod', namespace), formatSelector(spec.selector));
   const pods = items.filter((pod) => {
     const owner = findOwner(pod);
     if (kind === 'StatefulSet') return owner?.uid === metadata.uid;
     const hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
     return owner?.name === `${name}-${pod.metadata.labels?.['pod-template-hash'] ?? ''}` && !hasEnded;
   });
-  const remaining: string[] = [];
+  const remainingPods: string[] = [];
   for (const pod of pods) {
     // With `OrderedReady`, Kubernetes deletes no pod while another one is unhealthy.
     if (kind === 'StatefulSet' && pod.metadata.deletionTimestamp === undefined) await deletePod(kube, pod);
     if (role === 'etcd') await forceOutIfStuck(kube, pod);
-    if (role === 'etcd' || !(await isStranded(kube, pod))) remaining.push(pod.metadata.name);
+    if (role === 'etcd' || !(await isStranded(kube, pod))) remainingPods.push(pod.metadata.name);
   }
-  if (remaining.length === 0) return done(describeWorkloads('Stopped', [scalable]));
-  return waiting(`Waiting for these pods to end: ${formatList(remaining)}.`);
+  if (remainingPods.length === 0) return doneResult(describeWorkloads('Stopped', [scalable]));
+  return waitingResult(`Waiting for these pods to end: ${formatList(remainingPods)}.`);
 }
 
 /** @returns the workload as it was before, or undefined if it no longer exists */
@@ -108,7 +111,7 @@ async function scaleWorkload(
   replicas: number,
   query = '',
 ): Promise<Workload | undefined> {
-  const path = objectPath(kind, namespace, name);
+  const path = buildObjectPath(kind, namespace, name);
   const workload = await kube.find<Workload>(path);
   if (workload !== undefined && workload.spec.replicas !== replicas)
     await kube.patch(`${path}/scale${query}`, { spec: { replicas } });
@@ -122,11 +125,11 @@ async function setPauseField(
   query = '',
 ): Promise<void> {
   const object = await kube.find<unknown>(path);
-  const current = field.reduce(
+  const currentValue = field.reduce(
     (at, key) => (at as Readonly<Record<string, unknown>> | undefined)?.[key],
     object,
   );
-  if (object === undefined || current === value) return;
+  if (object === undefined || currentValue === value) return;
   await kube.patch(
     path + query,
     field.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value ?? null) as object,

@@ -83,19 +83,21 @@ export function startCall(
 function waitForStatus(answer: ClientHttp2Stream, session: ClientHttp2Session): Promise<GrpcStatus> {
   return new Promise((resolve) => {
     let headers: AnswerHeaders = {};
-    let reported: GrpcStatus | undefined;
-    let lost: Error | undefined;
+    let reportedStatus: GrpcStatus | undefined;
+    let connectionError: Error | undefined;
     const mergeHeaders = (from: AnswerHeaders) => {
       headers = { ...headers, ...from };
-      reported = parseStatus(headers);
+      reportedStatus = parseStatus(headers);
     };
     // A call that fails immediately has its status in the response headers and no trailers.
     answer.on('response', mergeHeaders);
     answer.on('trailers', mergeHeaders);
     answer.on('error', (error) => {
-      lost = error as Error;
+      connectionError = error as Error;
     });
-    answer.on('close', () => resolve(reported ?? inferStatus(answer, session, headers, lost)));
+    answer.on('close', () =>
+      resolve(reportedStatus ?? inferStatus(answer, session, headers, connectionError)),
+    );
   });
 }
 
@@ -163,9 +165,9 @@ export class BoundedResponse {
       }
       // Copy the parts, because keeping many tiny buffers would cost about a hundred bytes each.
       if (length > this.#buffer.length) {
-        const larger = Buffer.allocUnsafe(Math.min(maxBytes, 2 * length));
-        this.#buffer.copy(larger, 0, 0, this.#length);
-        this.#buffer = larger;
+        const largerBuffer = Buffer.allocUnsafe(Math.min(maxBytes, 2 * length));
+        this.#buffer.copy(largerBuffer, 0, 0, this.#length);
+        this.#buffer = largerBuffer;
       }
       part.copy(this.#buffer, this.#length);
       this.#length = length;

@@ -14,29 +14,29 @@ export async function* readMessages(
   const parts = answer[Symbol.asyncIterator]();
   const prefix = Buffer.alloc(PREFIX_BYTES);
   let message = prefix;
-  let filled = 0;
+  let filledBytes = 0;
   for (;;) {
-    const next = await parts.next().catch(() => undefined);
-    if (next === undefined || next.done === true) return;
-    const part = next.value;
-    for (let at = 0; at < part.length;) {
-      const copied = part.copy(message, filled, at);
-      at += copied;
-      filled += copied;
-      if (filled < message.length) break;
+    const nextPart = await parts.next().catch(() => undefined);
+    if (nextPart === undefined || nextPart.done === true) return;
+    const part = nextPart.value;
+    for (let offset = 0; offset < part.length;) {
+      const copiedBytes = part.copy(message, filledBytes, offset);
+      offset += copiedBytes;
+      filledBytes += copiedBytes;
+      if (filledBytes < message.length) break;
       if (message !== prefix) {
         yield message;
         message = prefix;
       } else {
         const length = parseLengthPrefix(prefix, maxBytes);
-        if (at + length > part.length) {
+        if (offset + length > part.length) {
           message = Buffer.allocUnsafeSlow(length);
         } else {
-          yield part.subarray(at, at + length);
-          at += length;
+          yield part.subarray(offset, offset + length);
+          offset += length;
         }
       }
-      filled = 0;
+      filledBytes = 0;
     }
   }
 }

@@ -1,5 +1,5 @@
 import { type KeyCondition, type KeyQuery, type KeyWrite, type StoredKey } from '../key-value-types.ts';
-import { decodeHeader, emptyHeader, type Method, type WithHeader } from './messages.ts';
+import { decodeHeader, createEmptyHeader, type Method, type WithHeader } from './messages.ts';
 import { encodeMessage, readFields, toSignedInt64 } from './protobuf.ts';
 
 /** The messages of etcd's KV and Lease services that are needed to read and write keys. */
@@ -60,7 +60,7 @@ export const TXN: Method<TxnRequest, TxnResponse> = {
       ),
     ]),
   decode(message) {
-    const response: TxnResponse = { header: emptyHeader(), succeeded: false, found: [] };
+    const response: TxnResponse = { header: createEmptyHeader(), succeeded: false, found: [] };
     readFields(message, {
       varint(field, value) {
         if (field === 2) response.succeeded = value !== 0n;
@@ -102,7 +102,7 @@ export const LEASE_LEASES: Method<undefined, LeasesResponse> = {
   maxResponseBytes: MAX_RANGE_BYTES,
   encode: () => encodeMessage([]),
   decode(message) {
-    const response: LeasesResponse = { header: emptyHeader(), ids: [] };
+    const response: LeasesResponse = { header: createEmptyHeader(), ids: [] };
     readFields(message, {
       bytes(field, value) {
         if (field === 1) response.header = decodeHeader(value);
@@ -124,7 +124,7 @@ export function encodeRangeRequest({ key, rangeEnd, limit, revision, keysOnly }:
 }
 
 function decodeRangeResponse(message: Uint8Array): RangeResponse {
-  const response: RangeResponse = { header: emptyHeader(), keys: [], more: false };
+  const response: RangeResponse = { header: createEmptyHeader(), keys: [], more: false };
   readFields(message, {
     varint(field, value) {
       if (field === 3) response.more = value !== 0n;
@@ -181,7 +181,7 @@ function encodeWrite(write: KeyWrite): Buffer {
 
 /** @param idField the field number of the id, which is 1 in a lease list */
 function decodeLease(message: Uint8Array, idField = 2): LeaseResponse {
-  const response: LeaseResponse = { header: emptyHeader(), id: 0n, ttl: 0n, grantedTtl: 0n };
+  const response: LeaseResponse = { header: createEmptyHeader(), id: 0n, ttl: 0n, grantedTtl: 0n };
   readFields(message, {
     varint(field, value) {
       if (field === idField) response.id = toSignedInt64(value);

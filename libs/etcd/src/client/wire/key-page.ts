@@ -28,17 +28,17 @@ class PageReader {
 
   read(): KeyPage {
     const message = this.#message;
-    let places = new Uint32Array(2048);
+    let offsets = new Uint32Array(2048);
     let revisions = new Float64Array(1024);
     let count = 0;
-    let more = false;
+    let hasMore = false;
     while (this.#at < message.length) {
       const tag = this.#readVarint();
-      if (tag === MORE) more = this.#readVarint() !== 0;
+      if (tag === MORE) hasMore = this.#readVarint() !== 0;
       else if (tag !== KEY_VALUE) this.#skipField(tag);
       else {
         if (count === revisions.length) {
-          places = copyIntoLargerArray(places, new Uint32Array(places.length * 2));
+          offsets = copyIntoLargerArray(offsets, new Uint32Array(offsets.length * 2));
           revisions = copyIntoLargerArray(revisions, new Float64Array(revisions.length * 2));
         }
         const end = this.#readFieldEnd();
@@ -46,8 +46,8 @@ class PageReader {
           const field = this.#readVarint();
           if (field === KEY) {
             const keyEnd = this.#readFieldEnd();
-            places[count * 2] = this.#at;
-            places[count * 2 + 1] = keyEnd;
+            offsets[count * 2] = this.#at;
+            offsets[count * 2 + 1] = keyEnd;
             this.#at = keyEnd;
           } else if (field === MOD_REVISION) revisions[count] = this.#readVarint();
           else this.#skipField(field);
@@ -55,7 +55,7 @@ class PageReader {
         count++;
       }
     }
-    return { bytes: message, count, places, revisions, more };
+    return { bytes: message, count, places: offsets, revisions, more: hasMore };
   }
 
   #skipField(tag: number): void {

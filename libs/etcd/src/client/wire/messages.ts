@@ -73,7 +73,7 @@ export const STATUS: Method<undefined, StatusResponse> = {
   encode: () => encodeMessage([]),
   decode(message) {
     const response: StatusResponse = {
-      header: emptyHeader(),
+      header: createEmptyHeader(),
       version: '',
       storageVersion: '',
       dbSize: 0n,
@@ -110,7 +110,7 @@ export const MEMBER_LIST: Method<{ linearizable: boolean }, MemberListResponse> 
   path: '/etcdserverpb.Cluster/MemberList',
   encode: ({ linearizable }) => encodeMessage([[1, linearizable]]),
   decode(message) {
-    const response: MemberListResponse = { header: emptyHeader(), members: [] };
+    const response: MemberListResponse = { header: createEmptyHeader(), members: [] };
     readFields(message, {
       bytes(field, value) {
         if (field === 1) response.header = decodeHeader(value);
@@ -141,7 +141,7 @@ export const ALARM: Method<undefined, AlarmResponse> = {
   // Every field is at its default: action GET, any member, any type.
   encode: () => encodeMessage([]),
   decode(message) {
-    const response: AlarmResponse = { header: emptyHeader(), alarms: [] };
+    const response: AlarmResponse = { header: createEmptyHeader(), alarms: [] };
     readFields(message, {
       bytes(field, value) {
         if (field === 1) response.header = decodeHeader(value);
@@ -186,7 +186,7 @@ export const COUNT_KEYS: Method<{ revision: bigint }, WithHeader & { count: bigi
       [9, true],
     ]),
   decode(message) {
-    const response = { header: emptyHeader(), count: 0n };
+    const response = { header: createEmptyHeader(), count: 0n };
     readFields(message, {
       varint(field, value) {
         if (field === 4) response.count = toSignedInt64(value);
@@ -204,7 +204,7 @@ export const HASH_KV: Method<{ revision: bigint }, HashKVResponse> = {
   encode: ({ revision }) => encodeMessage([[1, revision]]),
   decode(message) {
     const response: HashKVResponse = {
-      header: emptyHeader(),
+      header: createEmptyHeader(),
       hash: 0,
       compactRevision: 0n,
       hashRevision: 0n,
@@ -231,7 +231,7 @@ export const AUTHENTICATE: Method<{ user: string; password: string }, WithHeader
       [2, password],
     ]),
   decode(message) {
-    const response = { header: emptyHeader(), token: '' };
+    const response = { header: createEmptyHeader(), token: '' };
     readFields(message, {
       bytes(field, value) {
         if (field === 1) response.header = decodeHeader(value);
@@ -243,7 +243,7 @@ export const AUTHENTICATE: Method<{ user: string; password: string }, WithHeader
 };
 
 function decodeWithHeader(message: Uint8Array): WithHeader {
-  let header = emptyHeader();
+  let header = createEmptyHeader();
   readFields(message, {
     bytes(field, value) {
       if (field === 1) header = decodeHeader(value);
@@ -253,7 +253,7 @@ function decodeWithHeader(message: Uint8Array): WithHeader {
 }
 
 export function decodeHeader(message: Uint8Array): ResponseHeader {
-  const header = emptyHeader();
+  const header = createEmptyHeader();
   readFields(message, {
     varint(field, value) {
       if (field === 1) header.clusterId = value;
@@ -311,7 +311,7 @@ function assertListLength(list: readonly unknown[]): void {
   }
 }
 
-export function emptyHeader(): ResponseHeader {
+export function createEmptyHeader(): ResponseHeader {
   return { clusterId: 0n, memberId: 0n, revision: 0n };
 }
 

@@ -34,12 +34,12 @@ function encodeTag(field: number, wireType: number): Buffer {
 
 function encodeVarint(value: bigint): Buffer {
   const bytes: number[] = [];
-  let rest = value;
-  while (rest > 0x7fn) {
-    bytes.push(Number(rest & 0x7fn) | 0x80);
-    rest >>= 7n;
+  let remainingBits = value;
+  while (remainingBits > 0x7fn) {
+    bytes.push(Number(remainingBits & 0x7fn) | 0x80);
+    remainingBits >>= 7n;
   }
-  bytes.push(Number(rest));
+  bytes.push(Number(remainingBits));
   return Buffer.from(bytes);
 }
 
@@ -90,22 +90,22 @@ interface Cursor {
 
 function readVarint(cursor: Cursor): bigint {
   // Most values fit into 28 bits, which can be decoded without BigInt.
-  let low = 0;
+  let lowBits = 0;
   for (let shift = 0; shift < 28; shift += 7) {
-    const byte = nextByte(cursor);
-    low |= (byte & 0x7f) << shift;
-    if (byte < 0x80) return BigInt(low);
+    const byte = readNextByte(cursor);
+    lowBits |= (byte & 0x7f) << shift;
+    if (byte < 0x80) return BigInt(lowBits);
   }
-  let value = BigInt(low);
+  let value = BigInt(lowBits);
   for (let shift = 28n; shift < 70n; shift += 7n) {
-    const byte = nextByte(cursor);
+    const byte = readNextByte(cursor);
     value |= BigInt(byte & 0x7f) << shift;
     if (byte < 0x80) return BigInt.asUintN(64, value);
   }
   throw malformedMessageError('a number of more than 64 bits');
 }
 
-function nextByte(cursor: Cursor): number {
+function readNextByte(cursor: Cursor): number {
   const byte = cursor.message[cursor.at];
   if (byte === undefined) throw malformedMessageError('a truncated field');
   cursor.at += 1;

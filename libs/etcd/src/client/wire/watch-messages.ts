@@ -1,4 +1,4 @@
-import { decodeHeader, emptyHeader, type WithHeader } from './messages.ts';
+import { decodeHeader, createEmptyHeader, type WithHeader } from './messages.ts';
 import { encodeMessage, readFields, toSignedInt64 } from './protobuf.ts';
 
 /** The messages of etcd's Watch service. */
@@ -46,7 +46,7 @@ export function encodeWatchRequest(from: bigint, fragments: boolean): Buffer {
 
 export function decodeWatchResponse(message: Uint8Array): WatchResponse {
   const response: WatchResponse = {
-    header: emptyHeader(),
+    header: createEmptyHeader(),
     isCreated: false,
     isCanceled: false,
     cancelReason: '',

@@ -2,20 +2,20 @@ import * as z from 'zod';
 import { ROLES } from '../principal.ts';
 import { labelsSchema } from '../definition-schema.ts';
 import {
-  choice,
-  duration,
-  filePath,
+  choiceSchema,
+  durationSchema,
+  filePathSchema,
   secretsSubfolderSchema,
-  size,
-  text,
-  boolean,
-  integer,
-  choiceOrList,
+  byteSizeSchema,
+  textSchema,
+  booleanSchema,
+  integerSchema,
+  choiceOrListSchema,
 } from './scalars.ts';
 import { listenSchema } from './services-schema.ts';
 
 export const entryNameSchema = () =>
-  text({
+  textSchema({
     pattern: /^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/,
     otherwise:
       'must consist of up to 64 letters, digits, dots, dashes and underscores, with a letter or a digit at both ends',
@@ -25,7 +25,7 @@ const limitedTo = labelsSchema.optional();
 
 /** The permissions of an API key or of an OpenID Connect group. */
 const permissionFields = {
-  role: choiceOrList(ROLES).meta({
+  role: choiceOrListSchema(ROLES).meta({
     description:
       'One role, or a list such as `[operator, reader]`. A viewer sees clusters and backups. An operator can also back up, cancel and download. An admin can also change clusters. A reader is a viewer that can also read the keys and values in snapshots.',
   }),
@@ -38,7 +38,7 @@ const permissionFields = {
       examples: ['payments'],
     }),
   keyPrefixes: z
-    .array(text())
+    .array(textSchema())
     .min(1)
     .max(1000)
     .optional()
@@ -47,7 +47,7 @@ const permissionFields = {
         'Limits a reader to etcd keys with one of these prefixes. End each with a slash, because `/registry/pods/shop` also matches the namespace `shop-2`.',
       examples: [['/registry/deployments/shop/', '/registry/configmaps/shop/']],
     }),
-  showSecrets: boolean()
+  showSecrets: booleanSchema()
     .optional()
     .meta({ description: 'Lets a reader request the values of Secrets, which are otherwise masked.' }),
 };
@@ -58,7 +58,7 @@ const asOfKey = { description: 'The same as the setting of this name in `api.key
 const apiKey = z.strictObject({
   name: entryNameSchema().meta({ description: 'Identifies the caller in logs and events.' }),
   role,
-  hash: text({
+  hash: textSchema({
     pattern: /^sha256:[0-9a-f]{64}$/,
     otherwise: 'is not the hash of an API key: `etcd-kloset services api-key` prints one',
   }).meta({ description: 'The hash that `etcd-kloset services api-key` prints.' }),
@@ -67,46 +67,46 @@ const apiKey = z.strictObject({
 
 const openid = z
   .strictObject({
-    name: text({ longest: 60 })
+    name: textSchema({ longest: 60 })
       .optional()
       .meta({
         description: 'The display name of the provider. Default: the host of `issuer`.',
         examples: ['Example Ltd'],
       }),
-    issuer: text({ problemOf: issuerProblem }).meta({
+    issuer: textSchema({ problemOf: findIssuerProblem }).meta({
       description: 'The issuer URL, exactly as in the provider’s `/.well-known/openid-configuration`.',
       examples: ['https://login.example.net'],
     }),
-    clientId: text().meta({
+    clientId: textSchema().meta({
       description:
         'The client id at the provider. Register `publicUrl` followed by `/v1/session/openid/callback` as the redirect URI.',
       examples: ['etcd-kloset'],
     }),
-    clientSecretFile: filePath()
+    clientSecretFile: filePathSchema()
       .optional()
       .meta({ description: 'The client secret. Default: none, for a public client.' }),
-    clientAuthentication: choice(['client_secret_post', 'client_secret_basic']).optional().meta({
+    clientAuthentication: choiceSchema(['client_secret_post', 'client_secret_basic']).optional().meta({
       description:
         'How the secret is sent. Default: `client_secret_post`, and `client_secret_basic` if the provider does not offer or accept that.',
     }),
-    signOutAtProvider: boolean().prefault(false).meta({
+    signOutAtProvider: booleanSchema().prefault(false).meta({
       description:
         "Signing out also ends the provider's session. Register `publicUrl` with a final slash as the redirect URI after logout.",
     }),
     scopes: z
-      .array(text({ pattern: /^[\x21\x23-\x5b\x5d-\x7e]+$/, otherwise: 'is not a valid scope' }))
+      .array(textSchema({ pattern: /^[\x21\x23-\x5b\x5d-\x7e]+$/, otherwise: 'is not a valid scope' }))
       .prefault(['profile', 'email'])
       .meta({
         description: 'The scopes to request besides `openid`. Some providers, such as Dex, need `groups`.',
       }),
-    groupsClaim: text().prefault('groups').meta({
+    groupsClaim: textSchema().prefault('groups').meta({
       description:
         'The claim that lists the groups of a person, or a path to it such as `realm_access.roles`.',
     }),
     groups: z
       .array(
         z.strictObject({
-          group: text().meta({
+          group: textSchema().meta({
             description: 'The group name as the provider reports it.',
             examples: ['etcd-admins'],
           }),
@@ -129,56 +129,58 @@ const openid = z
 export const apiSchema = z
   .strictObject({
     listen: listenSchema,
-    publicUrl: text({ problemOf: urlProblem })
+    publicUrl: textSchema({ problemOf: findUrlProblem })
       .optional()
       .meta({
         description: 'The external URL of the API, including any path prefix of a proxy.',
         examples: ['https://backups.example.net'],
       }),
-    trustedProxies: integer(0, 10)
+    trustedProxies: integerSchema(0, 10)
       .prefault(0)
       .meta({ description: 'The number of proxies in front of the API whose `X-Forwarded-For` is trusted.' }),
     keys: z.array(apiKey).max(1000).default([]).meta({ description: 'API keys.' }),
     openid: openid.optional(),
-    sessionLifetime: duration('5m', '7d')
+    sessionLifetime: durationSchema('5m', '7d')
       .prefault('12h')
       .meta({ description: 'The lifetime of a browser session.' }),
     rateLimit: z
       .strictObject({
-        requestsPerMinute: integer(1, 1_000_000)
+        requestsPerMinute: integerSchema(1, 1_000_000)
           .prefault(600)
           .meta({ description: 'The limit per API key.' }),
-        unauthenticatedPerMinute: integer(1, 1_000_000)
+        unauthenticatedPerMinute: integerSchema(1, 1_000_000)
           .prefault(30)
           .meta({ description: 'The limit per address for requests without a valid key.' }),
       })
       .prefault({})
       .meta({ description: 'Requests over a limit are answered with 429.' }),
-    bodyLimit: size('1KiB', '10MiB')
+    bodyLimit: byteSizeSchema('1KiB', '10MiB')
       .prefault('256KiB')
       .meta({ description: 'The maximum size of a request body.' }),
-    storeScan: duration('10s', '1d').prefault('1m').meta({
+    storeScan: durationSchema('10s', '1d').prefault('1m').meta({
       description: 'How often stores are scanned for snapshots from other programs, such as the CLI.',
     }),
-    storeListings: integer(1, 1_000_000).prefault(5).meta({
+    storeListings: integerSchema(1, 1_000_000).prefault(5).meta({
       description: 'How many clusters per store are scanned each minute. Each costs one listing.',
     }),
   })
   .meta({ description: 'The API service.' });
 
-export function urlProblem(url: string): string | undefined {
-  const parsed = URL.parse(url);
-  if (parsed === null || !['http:', 'https:'].includes(parsed.protocol))
+export function findUrlProblem(url: string): string | undefined {
+  const parsedUrl = URL.parse(url);
+  if (parsedUrl === null || !['http:', 'https:'].includes(parsedUrl.protocol))
     return 'is not an http:// or https:// URL';
-  return parsed.username !== '' || parsed.password !== '' ? 'has a user or a password in it' : undefined;
+  return parsedUrl.username !== '' || parsedUrl.password !== ''
+    ? 'has a user or a password in it'
+    : undefined;
 }
 
 /** The issuer must use HTTPS unless it is on loopback, because its responses decide who a user is. */
-function issuerProblem(url: string): string | undefined {
-  const problem = urlProblem(url);
+function findIssuerProblem(url: string): string | undefined {
+  const problem = findUrlProblem(url);
   if (problem !== undefined) return problem;
   const { protocol, hostname, search, hash } = new URL(url);
   if (search !== '' || hash !== '') return 'has a query or a fragment, which an issuer must not have';
-  const isHere = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
-  return protocol === 'https:' || isHere ? undefined : 'does not begin with https://';
+  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  return protocol === 'https:' || isLoopback ? undefined : 'does not begin with https://';
 }

@@ -8,20 +8,20 @@ import {
   timeZoneSchema,
 } from '../definition-schema.ts';
 import { retentionSchema } from './retention-schema.ts';
-import { choice, duration, filePath, text, boolean } from './scalars.ts';
+import { choiceSchema, durationSchema, filePathSchema, textSchema, booleanSchema } from './scalars.ts';
 
 const tls = z
   .strictObject({
-    caFile: filePath()
+    caFile: filePathSchema()
       .optional()
       .meta({ description: 'The CA that verifies the members’ certificates. Default: the system’s CAs.' }),
-    certFile: filePath().optional().meta({ description: 'Client certificate.' }),
-    keyFile: filePath().optional().meta({ description: 'Key of the client certificate.' }),
-    serverName: text({ longest: 253 }).optional().meta({
+    certFile: filePathSchema().optional().meta({ description: 'Client certificate.' }),
+    keyFile: filePathSchema().optional().meta({ description: 'Key of the client certificate.' }),
+    serverName: textSchema({ longest: 253 }).optional().meta({
       description:
         "The name to expect in the members' certificates, if it differs from the host of the endpoint.",
     }),
-    insecureSkipVerify: boolean()
+    insecureSkipVerify: booleanSchema()
       .prefault(false)
       .meta({ description: "Do not verify the members' certificates. For tests." }),
   })
@@ -31,11 +31,11 @@ const tls = z
 
 const auth = z
   .strictObject({
-    user: text({ longest: 200 }).meta({ description: 'The etcd user.' }),
-    passwordFile: filePath()
+    user: textSchema({ longest: 200 }).meta({ description: 'The etcd user.' }),
+    passwordFile: filePathSchema()
       .optional()
       .meta({ description: 'A file with the password on its first line. It is read for every backup.' }),
-    passwordEnv: text({
+    passwordEnv: textSchema({
       pattern: /^[A-Za-z_]\w*$/,
       otherwise: 'is not the name of a variable: give the name, not the password',
     })
@@ -48,11 +48,11 @@ const schedule = z
   .strictObject({
     cron: cronSchema,
     timeZone: timeZoneSchema.default('UTC'),
-    jitter: duration('0s', '1d').prefault('0s').meta({
+    jitter: durationSchema('0s', '1d').prefault('0s').meta({
       description:
         'The maximum delay that is added to each scheduled backup to spread the load. Each cluster always gets the same delay.',
     }),
-    paused: boolean().prefault(false).meta({ description: 'Pauses the schedule.' }),
+    paused: booleanSchema().prefault(false).meta({ description: 'Pauses the schedule.' }),
   })
   .meta({ description: 'The backup schedule.' });
 
@@ -63,17 +63,17 @@ const clusterFileSchema = z.strictObject({
     .min(1)
     .max(50)
     .meta({ description: 'Client URLs of its members.', examples: [['https://10.0.0.1:2379']] }),
-  onlyEndpoints: boolean().prefault(false).meta({
+  onlyEndpoints: booleanSchema().prefault(false).meta({
     description: 'Connects only to the configured endpoints, not to the URLs that members advertise.',
   }),
   tls: tls.optional(),
   auth: auth.optional(),
   schedule: schedule.optional(),
-  objective: duration('1m', '366d').optional().meta({
+  objective: durationSchema('1m', '366d').optional().meta({
     description:
       'The recovery point objective (RPO): the maximum age of the newest verified snapshot. An event and a metric report a miss.',
   }),
-  follow: duration('1s', '1h')
+  follow: durationSchema('1s', '1h')
     .optional()
     .meta({
       description:
@@ -87,24 +87,24 @@ const clusterFileSchema = z.strictObject({
   retention: retentionSchema.optional().meta({
     description: 'The retention policy of this cluster. It overrides the `retention` of its store.',
   }),
-  proof: choice(PROOF_SCOPES).prefault('all').meta({
+  proof: choiceSchema(PROOF_SCOPES).prefault('all').meta({
     description:
       'Which members verify each snapshot by their hash: all voters, the member that was read, or none.',
   }),
-  requireProof: boolean()
+  requireProof: booleanSchema()
     .prefault(false)
     .meta({ description: 'Counts a backup as failed if it is stored but not verified.' }),
-  fullEvery: duration('1h', '7d')
+  fullEvery: durationSchema('1h', '7d')
     .optional()
     .meta({
       description:
         'The interval between full snapshots. Backups in between are incremental. Default: every backup is full.',
       examples: ['24h'],
     }),
-  attach: z.array(filePath()).max(50).optional().meta({
+  attach: z.array(filePathSchema()).max(50).optional().meta({
     description: 'Files and folders on the snapshot worker to attach, encrypted, to each snapshot.',
   }),
-  hostFiles: filePath().optional().meta({
+  hostFiles: filePathSchema().optional().meta({
     description:
       'The file in which the Helm chart collects the files of a control-plane host for each snapshot. The chart sets it.',
   }),

@@ -1,22 +1,29 @@
 import { isEndpointPattern } from '@etcd-kloset/etcd';
 import * as z from 'zod';
 import { ENDPOINT_PATTERN_RULE, labelsSchema } from '../definition-schema.ts';
-import { urlProblem } from './api-schema.ts';
-import { choice, filePath, secretsSubfolderSchema, text, integer, boolean } from './scalars.ts';
+import { findUrlProblem } from './api-schema.ts';
+import {
+  choiceSchema,
+  filePathSchema,
+  secretsSubfolderSchema,
+  textSchema,
+  integerSchema,
+  booleanSchema,
+} from './scalars.ts';
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
 const namespaceSchema = () =>
-  text({ pattern: LABEL, otherwise: 'is not a namespace name: lower-case letters, digits and dashes' });
+  textSchema({ pattern: LABEL, otherwise: 'is not a namespace name: lower-case letters, digits and dashes' });
 
-const kubeconfigFileSchema = (description: string) => filePath().optional().meta({ description });
+const kubeconfigFileSchema = (description: string) => filePathSchema().optional().meta({ description });
 
 const SECRETS = Array.from({ length: 8 }, (_, index) => `etcd-kloset-declared-${index + 1}`);
 
 const rule = z.strictObject({
   namespaces: z
     .array(
-      text({
+      textSchema({
         pattern: /^[a-z0-9*-]{1,63}$/,
         otherwise: 'is not a namespace name, optionally with the wildcard `*`',
       }),
@@ -25,17 +32,17 @@ const rule = z.strictObject({
     .max(1000)
     .meta({ description: 'The namespaces that the rule applies to. `*` is a wildcard.' }),
   clusters: z
-    .array(text())
+    .array(textSchema())
     .min(1)
     .optional()
     .meta({ description: 'Limits the rule to these entries of `controller.clusters`. Default: all.' }),
   stores: z
-    .array(text({ longest: 40 }))
+    .array(textSchema({ longest: 40 }))
     .min(1)
     .meta({ description: 'The stores that clusters in these namespaces may be backed up to.' }),
   allowedEndpoints: z
     .array(
-      text({
+      textSchema({
         longest: 230,
         problemOf: (pattern) =>
           isEndpointPattern(pattern.replaceAll('{namespace}', 'shop')) ? undefined : ENDPOINT_PATTERN_RULE,
@@ -47,18 +54,18 @@ const rule = z.strictObject({
       description:
         'Addresses that clusters in these namespaces may use besides the Services of their own namespace: host names with `*` and `{namespace}`, IP addresses and CIDR ranges, each with an optional `:PORT`.',
     }),
-  maxClusters: integer(1, 100_000).prefault(250).meta({
+  maxClusters: integerSchema(1, 100_000).prefault(250).meta({
     description: 'How many clusters each of these namespaces may declare.',
   }),
-  allowRestores: boolean().prefault(false).meta({
+  allowRestores: booleanSchema().prefault(false).meta({
     description: 'Whether these namespaces may restore their own clusters with a `RestoreRun`.',
   }),
-  allowAcceptRetention: boolean().optional().meta({
+  allowAcceptRetention: booleanSchema().optional().meta({
     description:
       'Whether these namespaces may resume the retention of their own clusters after a safety check has stopped it. Default: no.',
   }),
   inheritBackups: z
-    .array(text({ pattern: /^[0-9a-f-]{36}$/, otherwise: 'is not the UID of a namespace' }))
+    .array(textSchema({ pattern: /^[0-9a-f-]{36}$/, otherwise: 'is not the UID of a namespace' }))
     .max(1000)
     .default([])
     .meta({
@@ -69,7 +76,7 @@ const rule = z.strictObject({
     description: 'Labels that are forced onto every cluster in these namespaces.',
   }),
   retentions: z
-    .array(text({ longest: 63 }))
+    .array(textSchema({ longest: 63 }))
     .max(100)
     .default([])
     .meta({
@@ -91,8 +98,10 @@ const KINDS = [
 ] as const;
 
 const discovery = z.strictObject({
-  kind: choice(KINDS).meta({ description: 'The product that hosts the control planes.' }),
-  selector: text().optional().meta({ description: 'A label selector, as for `kubectl get --selector`.' }),
+  kind: choiceSchema(KINDS).meta({ description: 'The product that hosts the control planes.' }),
+  selector: textSchema()
+    .optional()
+    .meta({ description: 'A label selector, as for `kubectl get --selector`.' }),
   spec: z.record(z.string(), z.unknown()).meta({
     description:
       'The `spec` of each generated `BackupTarget` apart from endpoints and certificates, such as `store` and `schedule`.',
@@ -100,40 +109,43 @@ const discovery = z.strictObject({
 });
 
 const restores = z.strictObject({
-  enabled: boolean()
+  enabled: booleanSchema()
     .prefault(false)
     .meta({ description: 'Whether the controller executes `RestoreRun` resources.' }),
-  image: text()
+  image: textSchema()
     .optional()
     .meta({ description: 'The image of the Jobs. It must contain `etcd-kloset` and `etcdutl`.' }),
-  imagePullSecrets: z.array(text()).max(20).prefault([]).meta({
+  imagePullSecrets: z.array(textSchema()).max(20).prefault([]).meta({
     description: 'Secrets for pulling that image, in the namespace of the `RestoreRun`.',
   }),
-  apiUrl: text({ problemOf: urlProblem }).optional().meta({
+  apiUrl: textSchema({ problemOf: findUrlProblem }).optional().meta({
     description: 'The URL at which the Jobs reach the API. Default: `controller.apiUrl`.',
   }),
-  jobMemory: text({ pattern: /^[1-9]\d{0,6}[MG]i$/, otherwise: 'is not a quantity such as 512Mi or 2Gi' })
+  jobMemory: textSchema({
+    pattern: /^[1-9]\d{0,6}[MG]i$/,
+    otherwise: 'is not a quantity such as 512Mi or 2Gi',
+  })
     .prefault('1Gi')
     .meta({ description: 'The memory limit of each Job.' }),
 });
 
 export const controllerSchema = z
   .strictObject({
-    apiUrl: text({ problemOf: urlProblem })
+    apiUrl: textSchema({ problemOf: findUrlProblem })
       .prefault('http://127.0.0.1:8080')
       .meta({ description: 'The URL of the API.' }),
-    apiKeyFile: filePath().optional().meta({ description: 'The API key of the controller.' }),
+    apiKeyFile: filePathSchema().optional().meta({ description: 'The API key of the controller.' }),
     kubeconfigFile: kubeconfigFileSchema(
       'A kubeconfig for the cluster that the services run in. Default: the in-cluster configuration.',
     ),
     namespace: namespaceSchema()
       .optional()
       .meta({ description: 'The namespace of the services. Default: that of the pod.' }),
-    bindRoles: z.array(text()).max(10).prefault([]).meta({
+    bindRoles: z.array(textSchema()).max(10).prefault([]).meta({
       description:
         'ClusterRoles that the controller binds to itself in a namespace that denies it a request. The chart sets this, with a policy that limits the namespaces.',
     }),
-    clusterDomain: text({
+    clusterDomain: textSchema({
       pattern: /^([a-z0-9-]{1,63}\.)*[a-z][a-z0-9-]*$/,
       otherwise: 'is not a DNS domain',
     })
@@ -141,7 +153,10 @@ export const controllerSchema = z
       .meta({ description: 'The DNS domain of the Kubernetes cluster that the services run in.' }),
     secrets: z
       .array(
-        text({ pattern: /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/, otherwise: 'is not the name of a Secret' }),
+        textSchema({
+          pattern: /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/,
+          otherwise: 'is not the name of a Secret',
+        }),
       )
       .max(100)
       .prefault(SECRETS)

@@ -1,10 +1,10 @@
 import { DEFAULT_MASS_DELETION_THRESHOLDS } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
-import { duration, text, boolean, integer } from './scalars.ts';
+import { durationSchema, textSchema, booleanSchema, integerSchema } from './scalars.ts';
 
 const keepCountSchema = (period: string) =>
-  integer(-1, 1_000_000)
+  integerSchema(-1, 1_000_000)
     .optional()
     .meta({ description: `${period}. -1 means no limit.` });
 
@@ -20,7 +20,7 @@ const rules = {
     'How many monthly snapshots to keep. Months without a snapshot are not counted',
   ),
   keepYearly: keepCountSchema('How many yearly snapshots to keep. Years without a snapshot are not counted'),
-  keepWithin: text({
+  keepWithin: textSchema({
     pattern: /^(?=.)(?:\d{1,5}y)?(?:\d{1,5}m)?(?:\d{1,6}d)?(?:\d{1,7}h)?$/,
     otherwise: 'is not a time such as 2y5m7d3h: years, months, days and hours',
   })
@@ -59,31 +59,33 @@ export const retentionForSchema = z
 
 export const maintenanceSchema = z
   .strictObject({
-    pruneEvery: duration('10m', '30d').prefault('1h').meta({
+    pruneEvery: durationSchema('10m', '30d').prefault('1h').meta({
       description: 'How often retention is applied and unreferenced objects are deleted.',
     }),
-    keepFollowed: duration('0s', '366d').prefault('7d').meta({
+    keepFollowed: durationSchema('0s', '366d').prefault('7d').meta({
       description: 'How long the change log is kept for point-in-time recovery. `0s` deletes all of it.',
     }),
-    checkWithin: duration('1d', '366d').prefault('30d').meta({
+    checkWithin: durationSchema('1d', '366d').prefault('30d').meta({
       description:
         'How long the daily checks take to read the whole store. Each check reads a part of the objects.',
     }),
-    drillEvery: duration('1h', '366d').prefault('7d').meta({
+    drillEvery: durationSchema('1h', '366d').prefault('7d').meta({
       description: 'How often the latest snapshot of each cluster is test-restored.',
     }),
-    paused: boolean().prefault(false).meta({ description: 'Pauses scheduled pruning, checks and drills.' }),
+    paused: booleanSchema()
+      .prefault(false)
+      .meta({ description: 'Pauses scheduled pruning, checks and drills.' }),
   })
   .prefault({})
   .meta({ description: 'The scheduled work of the maintenance and drill workers.' });
 
 export const massDeletionSchema = z
   .strictObject({
-    minKeys: integer(1, 1_000_000_000).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minKeys).meta({
+    minKeys: integerSchema(1, 1_000_000_000).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minKeys).meta({
       description:
         'The minimum number of keys deleted within five minutes. Routine kinds, such as events, leases and pods, do not count.',
     }),
-    minPercent: integer(0, 100).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minPercent).meta({
+    minPercent: integerSchema(0, 100).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minPercent).meta({
       description: 'The minimum number of deleted keys, as a percentage of the rows in the last snapshot.',
     }),
     ignoreNamespaces: z
@@ -93,7 +95,7 @@ export const massDeletionSchema = z
         description:
           'The namespaces whose deletion is routine, such as `ci-*`. Any other deleted namespace is reported, whatever its size.',
       }),
-    hold: duration('0s', '366d').prefault('14d').meta({
+    hold: durationSchema('0s', '366d').prefault('14d').meta({
       description:
         'How long prune keeps the restore point before a mass deletion, and the change log since then.',
     }),

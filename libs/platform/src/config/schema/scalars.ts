@@ -46,13 +46,15 @@ const DURATION = /^(\d+(\.\d+)?(ms|s|m|h|d|w))+$/;
 const LONGEST_DURATION = 64;
 
 /** A duration as on the command line, such as `90s`, `1h30m` or `7d`, in milliseconds. */
-export function duration(min: string, max: string): z.ZodType<number, string> {
-  const [lowest, highest] = [tryParseDuration(min)!, tryParseDuration(max)!];
+export function durationSchema(min: string, max: string): z.ZodType<number, string> {
+  const [minMs, maxMs] = [tryParseDuration(min)!, tryParseDuration(max)!];
   return scalarSchema({
     read: (input) => {
-      const ms = typeof input === 'string' ? tryParseDuration(input) : undefined;
-      if (ms === undefined) return new Invalid('is not a duration such as 90s, 5m, 2h or 7d');
-      return ms < lowest || ms > highest ? new Invalid(`is not from ${min} to ${max}`) : ms;
+      const durationMs = typeof input === 'string' ? tryParseDuration(input) : undefined;
+      if (durationMs === undefined) return new Invalid('is not a duration such as 90s, 5m, 2h or 7d');
+      return durationMs < minMs || durationMs > maxMs
+        ? new Invalid(`is not from ${min} to ${max}`)
+        : durationMs;
     },
     json: { anyOf: [{ type: 'string', pattern: DURATION.source }, VARIABLE] },
   });
@@ -70,13 +72,13 @@ const SIZE_BYTES = { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 4
 const SIZE = /^(\d{1,12})(B|KiB|MiB|GiB|TiB)$/;
 
 /** `256MiB`, `2GiB`: bytes. */
-export function size(min: string, max: string): z.ZodType<number, string> {
-  const [lowest, highest] = [tryParseByteSize(min)!, tryParseByteSize(max)!];
+export function byteSizeSchema(min: string, max: string): z.ZodType<number, string> {
+  const [minBytes, maxBytes] = [tryParseByteSize(min)!, tryParseByteSize(max)!];
   return scalarSchema({
     read: (input) => {
       const bytes = typeof input === 'string' ? tryParseByteSize(input) : undefined;
       if (bytes === undefined) return new Invalid('is not a size such as 64KiB, 256MiB or 2GiB');
-      return bytes < lowest || bytes > highest ? new Invalid(`is not from ${min} to ${max}`) : bytes;
+      return bytes < minBytes || bytes > maxBytes ? new Invalid(`is not from ${min} to ${max}`) : bytes;
     },
     json: { anyOf: [{ type: 'string', pattern: SIZE.source }, VARIABLE] },
   });
@@ -88,7 +90,7 @@ function tryParseByteSize(text: string): number | undefined {
 }
 
 /** An integer. A string of digits is accepted too, because variables are strings. */
-export function integer(min: number, max: number): z.ZodType<number, number | string> {
+export function integerSchema(min: number, max: number): z.ZodType<number, number | string> {
   return scalarSchema({
     read: (input) => {
       const number = typeof input === 'string' && /^-?\d{1,15}$/.test(input) ? Number(input) : input;
@@ -100,7 +102,7 @@ export function integer(min: number, max: number): z.ZodType<number, number | st
   });
 }
 
-export function boolean(): z.ZodType<boolean, boolean | string> {
+export function booleanSchema(): z.ZodType<boolean, boolean | string> {
   return scalarSchema({
     read: (input) => {
       if (input === true || input === 'true') return true;
@@ -111,7 +113,9 @@ export function boolean(): z.ZodType<boolean, boolean | string> {
   });
 }
 
-export function choice<const Choice extends string>(choices: readonly Choice[]): z.ZodType<Choice, Choice> {
+export function choiceSchema<const Choice extends string>(
+  choices: readonly Choice[],
+): z.ZodType<Choice, Choice> {
   return scalarSchema({
     read: (input) =>
       choices.find((each) => each === input) ?? new Invalid(`is not one of ${choices.join(', ')}`),
@@ -130,7 +134,7 @@ interface TextRules {
 }
 
 /** One line, not empty. */
-export function text({ longest = 4096, pattern, otherwise, problemOf }: TextRules = {}): z.ZodType<
+export function textSchema({ longest = 4096, pattern, otherwise, problemOf }: TextRules = {}): z.ZodType<
   string,
   string
 > {
@@ -154,13 +158,13 @@ export function text({ longest = 4096, pattern, otherwise, problemOf }: TextRule
 }
 
 /** The name of a file or folder; relative ones start at the folder of the configuration file. */
-export function filePath(): z.ZodType<string, string> {
-  return text();
+export function filePathSchema(): z.ZodType<string, string> {
+  return textSchema();
 }
 
 /** A relative subfolder of `secrets.folder`. */
 export function secretsSubfolderSchema(): z.ZodType<string, string> {
-  return text({
+  return textSchema({
     problemOf: (folder) =>
       isCanonicalRelativePath(folder)
         ? undefined
@@ -173,7 +177,7 @@ function describeNonStringValue(input: unknown): string {
 }
 
 /** One of the choices, or a non-empty list of them. */
-export function choiceOrList<const Choice extends string>(
+export function choiceOrListSchema<const Choice extends string>(
   choices: readonly Choice[],
 ): z.ZodType<Choice | Choice[], Choice | readonly Choice[]> {
   return scalarSchema({

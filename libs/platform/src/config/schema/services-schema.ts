@@ -1,14 +1,22 @@
 import { describeRedis, DESTINATION_KINDS, EVENT_SOURCE } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { choice, duration, filePath, size, text, boolean, integer } from './scalars.ts';
+import {
+  choiceSchema,
+  durationSchema,
+  filePathSchema,
+  byteSizeSchema,
+  textSchema,
+  booleanSchema,
+  integerSchema,
+} from './scalars.ts';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 const listenHostSchema = (fallback: string) =>
-  text({
+  textSchema({
     longest: 253,
     pattern: /^[A-Za-z0-9.:_%-]+$/,
     otherwise: 'is not an address to listen on, such as 0.0.0.0',
@@ -19,17 +27,19 @@ const listenHostSchema = (fallback: string) =>
     });
 
 const portSchema = (fallback: number) =>
-  integer(0, 65_535).prefault(fallback).meta({ description: 'The port. 0 picks a free one.' });
+  integerSchema(0, 65_535).prefault(fallback).meta({ description: 'The port. 0 picks a free one.' });
 
 const redisTls = z
   .strictObject({
-    caFile: filePath().optional().meta({ description: 'The trusted CAs. Default: those of the system.' }),
-    certFile: filePath().optional().meta({ description: 'Client certificate.' }),
-    keyFile: filePath().optional().meta({ description: 'Key of the client certificate.' }),
-    serverName: text({ longest: 253 })
+    caFile: filePathSchema()
+      .optional()
+      .meta({ description: 'The trusted CAs. Default: those of the system.' }),
+    certFile: filePathSchema().optional().meta({ description: 'Client certificate.' }),
+    keyFile: filePathSchema().optional().meta({ description: 'Key of the client certificate.' }),
+    serverName: textSchema({ longest: 253 })
       .optional()
       .meta({ description: "The name to expect in Redis' certificate, if it differs from the URL's host." }),
-    insecureSkipVerify: boolean()
+    insecureSkipVerify: booleanSchema()
       .prefault(false)
       .meta({ description: "Do not verify Redis' certificate. For tests." }),
   })
@@ -37,22 +47,22 @@ const redisTls = z
 
 export const redisSchema = z
   .strictObject({
-    url: text({ problemOf: redisUrlProblem }).optional().meta({
+    url: textSchema({ problemOf: findRedisUrlProblem }).optional().meta({
       description:
         'Default: `redis://127.0.0.1:6379`. With TLS: `rediss://…`. With Sentinel: `redis+sentinel://HOST:26379,…/MASTER`.',
     }),
-    urlFile: filePath().optional().meta({
+    urlFile: filePathSchema().optional().meta({
       description:
         'A file with the URL on its first line, for a URL that contains a password. A new password needs no restart.',
     }),
     tls: redisTls.optional(),
-    prefix: text({
+    prefix: textSchema({
       pattern: /^[A-Za-z0-9._-]{1,60}$/,
       otherwise: 'must consist of up to 60 letters, digits, dots, dashes and underscores',
     })
       .prefault('etcd-kloset')
       .meta({ description: 'The prefix of every Redis key.' }),
-    allowNoPersistence: boolean().prefault(false).meta({
+    allowNoPersistence: booleanSchema().prefault(false).meta({
       description: 'Accepts a Redis without persistence, which loses its jobs on restart. For tests.',
     }),
   })
@@ -63,46 +73,46 @@ const LEAST_STAGING = '32MiB';
 
 export const limitsSchema = z
   .strictObject({
-    stagingBytes: size(LEAST_STAGING, '1TiB')
+    stagingBytes: byteSizeSchema(LEAST_STAGING, '1TiB')
       .prefault('256MiB')
       .meta({ description: 'The Redis memory for chunks that are not stored yet (the staging area).' }),
-    stagingBytesPerStore: size(LEAST_STAGING, '1TiB').optional().meta({
+    stagingBytesPerStore: byteSizeSchema(LEAST_STAGING, '1TiB').optional().meta({
       description: 'The staging limit per store. Default: `stagingBytes` divided by the number of stores.',
     }),
-    stagingBytesPerBackup: size(LEAST_STAGING, '1TiB').optional().meta({
+    stagingBytesPerBackup: byteSizeSchema(LEAST_STAGING, '1TiB').optional().meta({
       description: 'The staging limit per backup. Default: 64MiB, or the limit per store if that is smaller.',
     }),
-    stagingExpiry: duration('10m', '7d')
+    stagingExpiry: durationSchema('10m', '7d')
       .prefault('6h')
       .meta({ description: 'Staged data that no worker has picked up expires after this time.' }),
-    storeOutage: duration('1m', '7d')
+    storeOutage: durationSchema('1m', '7d')
       .prefault('1h')
       .meta({ description: 'How long a backup waits for an unavailable store before it fails.' }),
-    storeGiveUp: duration('1s', '10m').prefault('20s').meta({
+    storeGiveUp: durationSchema('1s', '10m').prefault('20s').meta({
       description: 'The retry timeout of one storage request. Afterwards the job returns to its queue.',
     }),
-    stallTimeout: duration('1s', '1h')
+    stallTimeout: durationSchema('1s', '1h')
       .prefault('1m')
       .meta({ description: 'A snapshot stream from etcd is aborted after stalling for this long.' }),
-    drain: duration('1s', '1h')
+    drain: durationSchema('1s', '1h')
       .prefault('25s')
       .meta({ description: 'How long a service may finish running work at shutdown.' }),
-    spoolFolder: filePath().optional().meta({
+    spoolFolder: filePathSchema().optional().meta({
       description:
         'The folder for private temporary files, which can be as large as a database. Default: the system’s temporary folder, or memory for backups if enough is free.',
     }),
-    spoolBytes: size('1MiB', '1TiB').optional().meta({
+    spoolBytes: byteSizeSchema('1MiB', '1TiB').optional().meta({
       description:
         'The disk space that a service may use in its spool folder. Backups, drills and downloads that need more are refused. Default: the free space.',
     }),
-    downloadSpoolBytes: size('1MiB', '1TiB').prefault('1GiB').meta({
+    downloadSpoolBytes: byteSizeSchema('1MiB', '1TiB').prefault('1GiB').meta({
       description:
         'The disk space that the API may use to buffer downloads of slow clients while other downloads wait.',
     }),
-    cacheFolder: filePath().optional().meta({
+    cacheFolder: filePathSchema().optional().meta({
       description: 'A local cache for the encrypted records and tables of remote stores. Default: no cache.',
     }),
-    cacheBytes: size('16MiB', '1TiB')
+    cacheBytes: byteSizeSchema('16MiB', '1TiB')
       .prefault('512MiB')
       .meta({ description: 'The size of the cache. The least recently used entries are evicted.' }),
   })
@@ -110,26 +120,26 @@ export const limitsSchema = z
 
 export const replicationSchema = z
   .strictObject({
-    lagAfter: duration('1s', '30d')
+    lagAfter: durationSchema('1s', '30d')
       .prefault('1h')
       .meta({ description: 'Emits `copy.lagging` when a snapshot is still not replicated after this time.' }),
   })
   .meta({ description: 'Replication to other stores. See `stores.NAME.replicateTo`.' });
 
-const storeNames = z.array(text({ longest: 40 })).min(1);
+const storeNames = z.array(textSchema({ longest: 40 })).min(1);
 
 export const workersSchema = z
   .strictObject({
     snapshot: z
       .strictObject({
-        concurrency: integer(1, 100).prefault(2).meta({ description: 'Concurrent backups per store.' }),
+        concurrency: integerSchema(1, 100).prefault(2).meta({ description: 'Concurrent backups per store.' }),
         stores: storeNames.optional().meta({ description: 'Serve only these stores.' }),
       })
       .prefault({})
       .meta({ description: 'Settings of `snapshot-worker`.' }),
     chunk: z
       .strictObject({
-        concurrency: integer(1, 256)
+        concurrency: integerSchema(1, 256)
           .optional()
           .meta({ description: 'Concurrent chunks. Default: the number of processors.' }),
       })
@@ -137,14 +147,14 @@ export const workersSchema = z
       .meta({ description: 'Settings of `chunk-worker`.' }),
     storage: z
       .strictObject({
-        concurrency: integer(1, 256).prefault(4).meta({ description: 'Concurrent writes per store.' }),
+        concurrency: integerSchema(1, 256).prefault(4).meta({ description: 'Concurrent writes per store.' }),
         kinds: z
-          .array(choice(DESTINATION_KINDS))
+          .array(choiceSchema(DESTINATION_KINDS))
           .min(1)
           .optional()
           .meta({ description: 'Serve stores of these kinds only.' }),
         stores: storeNames.optional().meta({ description: 'Serve these stores only.' }),
-        copies: integer(1, 64)
+        copies: integerSchema(1, 64)
           .prefault(2)
           .meta({ description: 'Concurrent snapshot copies per target store.' }),
       })
@@ -167,11 +177,13 @@ export const workersSchema = z
     drill: z
       .strictObject({
         stores: storeNames.optional().meta({ description: 'Run drills only for these stores.' }),
-        etcd: filePath().optional().meta({ description: 'The etcd executable. Default: the one on PATH.' }),
-        etcdutl: filePath()
+        etcd: filePathSchema()
+          .optional()
+          .meta({ description: 'The etcd executable. Default: the one on PATH.' }),
+        etcdutl: filePathSchema()
           .optional()
           .meta({ description: 'The etcdutl executable. Default: the one on PATH.' }),
-        probe: text().optional().meta({
+        probe: textSchema().optional().meta({
           description:
             'A command that checks the restored etcd and exits with 0 on success. The variable `DRILL_ENDPOINT` holds its address.',
         }),
@@ -183,7 +195,7 @@ export const workersSchema = z
 
 export const secretsSchema = z
   .strictObject({
-    folder: filePath().prefault('/etc/etcd-kloset/secrets/clusters').meta({
+    folder: filePathSchema().prefault('/etc/etcd-kloset/secrets/clusters').meta({
       description:
         'The folder for the certificate and password files of clusters that are registered through the API. Put nothing else there.',
     }),
@@ -192,15 +204,15 @@ export const secretsSchema = z
 
 export const definitionsSchema = z
   .strictObject({
-    signingKeyFile: filePath().optional().meta({
+    signingKeyFile: filePathSchema().optional().meta({
       description:
         'The private key with which the API signs cluster definitions. Create it with `etcd-kloset services signing-key`. Only the API reads it.',
     }),
-    publicKeyFile: filePath().optional().meta({
+    publicKeyFile: filePathSchema().optional().meta({
       description:
         'The matching public key. The API, snapshot workers and followers use only definitions that it verifies. List two keys during a rotation.',
     }),
-    credentialsKeyFile: filePath().optional().meta({
+    credentialsKeyFile: filePathSchema().optional().meta({
       description:
         'A file with additional secrets that encrypt stored cluster credentials, one per line. The first secret encrypts, and all of them can decrypt. The API, the snapshot workers and the followers need the same file. Without it, a writer key is enough to decrypt the credentials.',
     }),
@@ -211,7 +223,7 @@ export const definitionsSchema = z
 
 export const eventsSchema = z
   .strictObject({
-    source: text({
+    source: textSchema({
       longest: 500,
       problemOf: (source) =>
         /\s/.test(source) || !URL.canParse(source, 'https://source.invalid')
@@ -231,7 +243,7 @@ export const opsSchema = z
     host: listenHostSchema('127.0.0.1'),
     port: portSchema(9464),
     requiredStores: z
-      .array(text({ longest: 40 }))
+      .array(textSchema({ longest: 40 }))
       .prefault([])
       .meta({
         description:
@@ -244,7 +256,7 @@ export const opsSchema = z
 
 export const logSchema = z
   .strictObject({
-    level: choice(LOG_LEVELS).prefault('info').meta({ description: 'The minimum log level.' }),
+    level: choiceSchema(LOG_LEVELS).prefault('info').meta({ description: 'The minimum log level.' }),
   })
   .meta({ description: 'The log: JSON on standard output.' });
 
@@ -254,7 +266,7 @@ export const listenSchema = z
   .meta({ description: 'Where the API listens.' });
 
 /** The error message for an invalid Redis URL, which never includes the URL. Undefined if it is valid. */
-export function redisUrlProblem(url: string): string | undefined {
+export function findRedisUrlProblem(url: string): string | undefined {
   try {
     describeRedis(url);
     return undefined;

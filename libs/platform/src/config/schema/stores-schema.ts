@@ -8,7 +8,7 @@ import {
   storeRetentionSchema,
   massDeletionSchema,
 } from './retention-schema.ts';
-import { filePath, text } from './scalars.ts';
+import { filePathSchema, textSchema } from './scalars.ts';
 
 const storeKey = z
   .string()
@@ -18,13 +18,15 @@ const storeKey = z
   );
 
 const variableNameSchema = () =>
-  text({ pattern: /^[A-Za-z_][A-Za-z0-9_]*$/, otherwise: 'is not the name of a variable' }).optional();
+  textSchema({ pattern: /^[A-Za-z_][A-Za-z0-9_]*$/, otherwise: 'is not the name of a variable' }).optional();
 
 const s3Schema = z
   .strictObject({
-    accessKeyIdFile: filePath().optional().meta({ description: 'A file with the access key id.' }),
-    secretAccessKeyFile: filePath().optional().meta({ description: 'A file with the secret access key.' }),
-    sessionTokenFile: filePath()
+    accessKeyIdFile: filePathSchema().optional().meta({ description: 'A file with the access key id.' }),
+    secretAccessKeyFile: filePathSchema()
+      .optional()
+      .meta({ description: 'A file with the secret access key.' }),
+    sessionTokenFile: filePathSchema()
       .optional()
       .meta({ description: 'A file with the session token. The files are reread every minute.' }),
     accessKeyIdEnv: variableNameSchema().meta({
@@ -44,11 +46,15 @@ const s3Schema = z
 
 const sftpSchema = z
   .strictObject({
-    identityFile: filePath().optional().meta({ description: 'An SSH private key.' }),
-    passphraseFile: filePath().optional().meta({ description: 'The passphrase of that key, in a file.' }),
-    passwordFile: filePath().optional().meta({ description: 'A password, in a file.' }),
-    knownHostsFile: filePath().optional().meta({ description: 'Replaces the user’s known_hosts file.' }),
-    fingerprint: text({ longest: 60 }).optional().meta({
+    identityFile: filePathSchema().optional().meta({ description: 'An SSH private key.' }),
+    passphraseFile: filePathSchema()
+      .optional()
+      .meta({ description: 'The passphrase of that key, in a file.' }),
+    passwordFile: filePathSchema().optional().meta({ description: 'A password, in a file.' }),
+    knownHostsFile: filePathSchema()
+      .optional()
+      .meta({ description: 'Replaces the user’s known_hosts file.' }),
+    fingerprint: textSchema({ longest: 60 }).optional().meta({
       description: 'The host key’s fingerprint as `ssh-keygen -l` prints it, instead of known_hosts.',
     }),
   })
@@ -56,9 +62,11 @@ const sftpSchema = z
 
 const azblobSchema = z
   .strictObject({
-    accountKeyFile: filePath().optional().meta({ description: 'A key of the storage account, in a file.' }),
-    sasTokenFile: filePath().optional().meta({ description: 'A SAS token, in a file.' }),
-    connectionStringFile: filePath()
+    accountKeyFile: filePathSchema()
+      .optional()
+      .meta({ description: 'A key of the storage account, in a file.' }),
+    sasTokenFile: filePathSchema().optional().meta({ description: 'A SAS token, in a file.' }),
+    connectionStringFile: filePathSchema()
       .optional()
       .meta({ description: 'A connection string, in a file. Files are read again every minute.' }),
   })
@@ -71,37 +79,37 @@ export const storesSchema = z
   .record(
     storeKey,
     z.strictObject({
-      url: text({
+      url: textSchema({
         problemOf: findAddressProblem,
       }).meta({
         description: 'Where the store is: a folder, or a URL.',
         examples: ['/srv/backups/etcd', ...REMOTE_BACKENDS.map(({ example }) => example)],
       }),
-      id: text({ pattern: /^[0-9a-f]{32}$/, otherwise: "is not a store's id of 32 hex digits" })
+      id: textSchema({ pattern: /^[0-9a-f]{32}$/, otherwise: "is not a store's id of 32 hex digits" })
         .optional()
         .meta({
           description:
             'The store id that `etcd-kloset init` printed. A different store at the same URL is refused. A writer key also implies the id.',
         }),
-      writerKeyFile: filePath()
+      writerKeyFile: filePathSchema()
         .optional()
         .meta({ description: 'A writer key (`etcd-kloset keys writer`), which can back up and list.' }),
-      maintenanceKeyFile: filePath().optional().meta({
+      maintenanceKeyFile: filePathSchema().optional().meta({
         description:
           'A maintenance key (`etcd-kloset keys maintenance`), which can apply retention, prune and check. Only the maintenance worker reads it.',
       }),
-      keeperKeyFile: filePath()
+      keeperKeyFile: filePathSchema()
         .optional()
         .meta({ description: 'The former name of `maintenanceKeyFile`.', deprecated: true }),
-      identityFile: filePath().optional().meta({
+      identityFile: filePathSchema().optional().meta({
         description:
           'The owner’s age identity, which decrypts backups. Only `drill-worker` needs it, and the API for downloads and browsing.',
       }),
-      passphraseFile: filePath().optional().meta({
+      passphraseFile: filePathSchema().optional().meta({
         description: "The owner's passphrase, in the first line of the file, instead of an identity.",
       }),
       replicateTo: z
-        .array(text({ longest: 40 }))
+        .array(textSchema({ longest: 40 }))
         .min(1)
         .optional()
         .meta({
@@ -125,9 +133,9 @@ const SCHEMES = Object.values(STORAGE_BACKENDS)
   .replace(/, (?!.*,)/, ' or ');
 
 function findAddressProblem(url: string): string | undefined {
-  const foreign = recogniseOtherToolAddress(url);
-  if (foreign !== undefined)
-    return `${foreign.problem}${foreign.equivalent === undefined ? '' : `: use ${foreign.equivalent} instead`}`;
+  const otherToolAddress = recogniseOtherToolAddress(url);
+  if (otherToolAddress !== undefined)
+    return `${otherToolAddress.problem}${otherToolAddress.equivalent === undefined ? '' : `: use ${otherToolAddress.equivalent} instead`}`;
   return detectStoreKind(url) === undefined ? `is neither a folder nor a URL with ${SCHEMES}` : undefined;
 }
 

@@ -1,8 +1,8 @@
 import { eventSchemas, type EventType } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
 import { labelsSchema } from '../definition-schema.ts';
-import { entryNameSchema, urlProblem } from './api-schema.ts';
-import { choice, duration, filePath, text, boolean } from './scalars.ts';
+import { entryNameSchema, findUrlProblem } from './api-schema.ts';
+import { choiceSchema, durationSchema, filePathSchema, textSchema, booleanSchema } from './scalars.ts';
 
 export const WEBHOOK_FORMATS = ['cloudevents', 'slack', 'teams', 'pagerduty', 'email', 'heartbeat'] as const;
 type Format = (typeof WEBHOOK_FORMATS)[number];
@@ -10,7 +10,7 @@ type Format = (typeof WEBHOOK_FORMATS)[number];
 const EVENT_TYPES = Object.keys(eventSchemas) as EventType[];
 
 const emailAddressSchema = () =>
-  text({
+  textSchema({
     pattern: /^([^<>@,;]*<[^\s<>@,;]+@[^\s<>@,;]+>|[^\s<>@,;]+@[^\s<>@,;]+)$/,
     otherwise: 'is not one e-mail address',
   });
@@ -18,49 +18,53 @@ const emailAddressSchema = () =>
 const email = z.strictObject({
   from: emailAddressSchema().meta({ description: 'The sender.', examples: ['etcd-kloset@example.net'] }),
   to: z.array(emailAddressSchema()).min(1).max(50).meta({ description: 'The recipients.' }),
-  user: text()
+  user: textSchema()
     .optional()
     .meta({ description: 'The user for SMTP authentication. Default: no authentication.' }),
-  passwordFile: filePath().optional().meta({ description: 'The password of that user.' }),
-  requireTls: boolean()
+  passwordFile: filePathSchema().optional().meta({ description: 'The password of that user.' }),
+  requireTls: booleanSchema()
     .prefault(true)
     .meta({ description: 'Refuse to send to an `smtp://` server that does not offer STARTTLS.' }),
 });
 
 const webhook = z.strictObject({
   name: entryNameSchema().meta({ description: 'Names the webhook in logs, metrics and the API.' }),
-  format: choice(WEBHOOK_FORMATS).prefault('cloudevents').meta({ description: 'What the receiver expects.' }),
-  url: text().optional().meta({
+  format: choiceSchema(WEBHOOK_FORMATS)
+    .prefault('cloudevents')
+    .meta({ description: 'What the receiver expects.' }),
+  url: textSchema().optional().meta({
     description:
       'Where to send: `https://…`, or `smtp://HOST:587` or `smtps://HOST:465` for `email`. Default for `pagerduty`: its US endpoint.',
   }),
-  urlFile: filePath().optional().meta({ description: 'Instead of `url`, for a URL that is a secret.' }),
-  secretFile: filePath().optional().meta({
+  urlFile: filePathSchema().optional().meta({ description: 'Instead of `url`, for a URL that is a secret.' }),
+  secretFile: filePathSchema().optional().meta({
     description:
       'Required for `cloudevents`. Each line is a secret that signs the requests: one, or the old and the new one during a rotation.',
   }),
-  routingKeyFile: filePath()
+  routingKeyFile: filePathSchema()
     .optional()
     .meta({ description: 'Required for `pagerduty`: the integration key for the Events API v2.' }),
-  headersFile: filePath()
+  headersFile: filePathSchema()
     .optional()
     .meta({ description: 'Further HTTP headers, one `Name: value` on each line.' }),
-  caFile: filePath()
+  caFile: filePathSchema()
     .optional()
     .meta({ description: 'The CAs to trust instead of the system’s, in PEM form.' }),
   email: email.optional(),
-  every: duration('15s', '1d')
+  every: durationSchema('15s', '1d')
     .optional()
     .meta({ description: 'How often a `heartbeat` is sent. Default: `1m`.' }),
-  events: z.array(choice(EVENT_TYPES)).min(1).optional().meta({
+  events: z.array(choiceSchema(EVENT_TYPES)).min(1).optional().meta({
     description:
       'The event types to send. Default for `cloudevents`: all but `backup.progress` and `values.read`. Default for the other formats: problems and their resolutions.',
   }),
   clusters: labelsSchema
     .optional()
     .meta({ description: 'Only events of clusters with all of these labels.' }),
-  allowPrivate: boolean().prefault(false).meta({ description: 'Allows private and loopback addresses.' }),
-  timeout: duration('1s', '1m').prefault('10s').meta({ description: 'The timeout for a response.' }),
+  allowPrivate: booleanSchema()
+    .prefault(false)
+    .meta({ description: 'Allows private and loopback addresses.' }),
+  timeout: durationSchema('1s', '1m').prefault('10s').meta({ description: 'The timeout for a response.' }),
 });
 type Webhook = z.output<typeof webhook>;
 
@@ -87,7 +91,7 @@ export function findWebhookMistakes(webhook: Webhook): [key: string, message: st
     if (format === owner && isRequired && webhook[key] === undefined)
       mistakes.push([key, `is missing: the format ${format} needs it.`]);
   }
-  const problem = url === undefined ? undefined : webhookUrlProblem(url, format);
+  const problem = url === undefined ? undefined : findWebhookUrlProblem(url, format);
   if (problem !== undefined) mistakes.push(['url', `${problem}.`]);
   if (url !== undefined && urlFile !== undefined)
     mistakes.push(['urlFile', 'conflicts with url: give only one of them.']);
@@ -102,12 +106,12 @@ export function findWebhookMistakes(webhook: Webhook): [key: string, message: st
   return mistakes;
 }
 
-export function webhookUrlProblem(url: string, format: Format): string | undefined {
-  if (format !== 'email') return urlProblem(url);
-  const parsed = URL.parse(url);
-  if (parsed === null || !['smtp:', 'smtps:'].includes(parsed.protocol) || parsed.hostname === '')
+export function findWebhookUrlProblem(url: string, format: Format): string | undefined {
+  if (format !== 'email') return findUrlProblem(url);
+  const parsedUrl = URL.parse(url);
+  if (parsedUrl === null || !['smtp:', 'smtps:'].includes(parsedUrl.protocol) || parsedUrl.hostname === '')
     return 'is not an smtp:// or smtps:// URL';
-  return parsed.username === '' && parsed.password === ''
+  return parsedUrl.username === '' && parsedUrl.password === ''
     ? undefined
     : 'has a user or a password in it: use email.user and email.passwordFile';
 }

@@ -69,7 +69,7 @@ export function withEnvironmentOverrides(
   settings: readonly Setting[],
   environment: Environment,
 ): { value: Section; setBy: Map<string, string> } {
-  const merged = structuredClone(value);
+  const mergedSettings = structuredClone(value);
   const setBy = new Map<string, string>();
   for (const { path, variable, isList } of settings) {
     const name = [variable, VARIABLE_ALIASES[variable]].find(
@@ -77,13 +77,13 @@ export function withEnvironmentOverrides(
     );
     if (name === undefined) continue;
     const text = withoutLineEnding(environment[name]!);
-    setAtPath(merged, path, isList ? text.split(',').map((each) => each.trim()) : text);
+    setAtPath(mergedSettings, path, isList ? text.split(',').map((each) => each.trim()) : text);
     setBy.set(path.join('.'), name);
   }
   for (const forms of ALTERNATIVE_FORMS.filter((paths) => paths.some((path) => setBy.has(path)))) {
-    for (const path of forms) if (!setBy.has(path)) deleteAtPath(merged, path.split('.'));
+    for (const path of forms) if (!setBy.has(path)) deleteAtPath(mergedSettings, path.split('.'));
   }
-  return { value: merged, setBy };
+  return { value: mergedSettings, setBy };
 }
 
 function deleteAtPath(section: unknown, [key, ...rest]: readonly string[]): void {
@@ -99,6 +99,7 @@ function setAtPath(section: Section, [key, ...rest]: readonly string[], value: u
     return;
   }
   section[key!] ??= {};
-  const next = section[key!];
-  if (typeof next === 'object' && !Array.isArray(next)) setAtPath(next as Section, rest, value);
+  const childSection = section[key!];
+  if (typeof childSection === 'object' && !Array.isArray(childSection))
+    setAtPath(childSection as Section, rest, value);
 }

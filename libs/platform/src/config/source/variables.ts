@@ -57,7 +57,7 @@ export function readSecretSync(file: string, namedBy: string): string {
  */
 export function interpolate(text: string, variables: Variables): { text: string; mistakes: string[] } {
   const mistakes: string[] = [];
-  const replaced = text.replace(
+  const interpolatedText = text.replace(
     /\$\$\{|\$\{([^}]*)\}|\$\{/g,
     (matchedText, name: string | undefined, offset: number) => {
       if (matchedText === '$${') return '${';
@@ -78,5 +78,5 @@ export function interpolate(text: string, variables: Variables): { text: string;
       return '';
     },
   );
-  return { text: replaced, mistakes };
+  return { text: interpolatedText, mistakes };
 }

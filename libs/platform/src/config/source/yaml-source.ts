@@ -40,11 +40,11 @@ export function parseYamlSource(text: string, variables: Variables): Source {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
-  const unreadable: Problem[] = [
+  const syntaxProblems: Problem[] = [
     ...document.errors.map((error) => ({
       path: '',
       ...toLineAndColumn(error.pos[0]),
-      message: syntaxMessage(error.code),
+      message: formatSyntaxMessage(error.code),
     })),
     ...document.warnings.map(({ pos }) => ({
       path: '',
@@ -52,7 +52,7 @@ export function parseYamlSource(text: string, variables: Variables): Source {
       message: 'A tag (!…) is not understood here: write the value by itself.',
     })),
   ];
-  const missing: Problem[] = [];
+  const variableProblems: Problem[] = [];
   visit(document, {
     Scalar(key, node, ancestors) {
       if (node.type === 'PLAIN' && typeof node.value === 'string')
@@ -60,7 +60,7 @@ export function parseYamlSource(text: string, variables: Variables): Source {
       if (key === 'key') {
         // This key would change the object's prototype.
         if (node.value === '__proto__')
-          unreadable.push({
+          syntaxProblems.push({
             path: '',
             ...toLineAndColumn(startOffset(node)),
             message: 'This name cannot be used as a key.',
@@ -68,15 +68,15 @@ export function parseYamlSource(text: string, variables: Variables): Source {
         return;
       }
       if (typeof node.value !== 'string' || !node.value.includes('${')) return;
-      const { text: replaced, mistakes } = interpolate(node.value, variables);
-      node.value = replaced;
+      const { text: interpolatedText, mistakes } = interpolate(node.value, variables);
+      node.value = interpolatedText;
       const path = toKeyPath([...ancestors, node]);
-      const place = toLineAndColumn(findOffset(document, path) ?? startOffset(node));
-      missing.push(...mistakes.map((message) => ({ path: formatPath(path), ...place, message })));
+      const position = toLineAndColumn(findOffset(document, path) ?? startOffset(node));
+      variableProblems.push(...mistakes.map((message) => ({ path: formatPath(path), ...position, message })));
     },
     Alias(_key, node) {
       if (resolveAlias(node, document) === undefined) {
-        unreadable.push({
+        syntaxProblems.push({
           path: '',
           ...toLineAndColumn(startOffset(node)),
           message: 'An alias (*name) has no anchor (&name) before it.',
@@ -85,9 +85,9 @@ export function parseYamlSource(text: string, variables: Variables): Source {
     },
   });
   return {
-    value: unreadable.length === 0 ? document.toJS() : undefined,
-    unreadable,
-    variables: missing,
+    value: syntaxProblems.length === 0 ? document.toJS() : undefined,
+    unreadable: syntaxProblems,
+    variables: variableProblems,
     positionOf: (path) => {
       const offset = findOffset(document, path);
       return offset === undefined ? undefined : toLineAndColumn(offset);
@@ -156,7 +156,7 @@ function findOffset(document: Document, path: Path): number | undefined {
 }
 
 /** The parser's own messages may echo the input, which may be a secret. */
-function syntaxMessage(code: ErrorCode): string {
+function formatSyntaxMessage(code: ErrorCode): string {
   const messageByCode: Partial<Record<ErrorCode, string>> = {
     DUPLICATE_KEY: 'This key appears twice.',
     TAB_AS_INDENT: 'A tab indents this line: use spaces.',

@@ -6,7 +6,7 @@
 import { Queue } from 'bullmq';
 import { createLogger } from '../../logs/logger.ts';
 import { traceFanOutJob } from '../job-telemetry.ts';
-import { inSpan } from '../spans.ts';
+import { runInSpan } from '../spans.ts';
 import { startTelemetry } from '../start-telemetry.ts';
 
 const [port, number] = process.argv.slice(2).map(Number) as [number, number];
@@ -16,7 +16,7 @@ const telemetry = await startTelemetry(
   createLogger({ service: 'snapshot-worker' }),
 );
 const queue = new Queue('chunks', { connection: { port }, telemetry: telemetry.bullmq });
-await inSpan(telemetry.tracer, 'backup', {}, async () => {
+await runInSpan(telemetry.tracer, 'backup', {}, async () => {
   for (let sequence = 0; sequence < number; sequence++) {
     await traceFanOutJob(sequence, () => queue.add('seal', { sequence }));
   }

@@ -1,7 +1,7 @@
 /** A process that takes jobs from the queue `chunks` and puts one into `puts` for each: job-worker-main.ts PORT NUMBER */
 import { Queue, UnrecoverableError, Worker } from 'bullmq';
 import { createLogger } from '../../logs/logger.ts';
-import { inSpan } from '../spans.ts';
+import { runInSpan } from '../spans.ts';
 import { startTelemetry } from '../start-telemetry.ts';
 
 const [port, number] = process.argv.slice(2).map(Number) as [number, number];
@@ -13,7 +13,7 @@ const allEnded = Promise.withResolvers<undefined>();
 const worker = new Worker<{ sequence: number }>(
   'chunks',
   async ({ data: { sequence } }) => {
-    await inSpan(telemetry.tracer, 'seal', { sequence }, async () => {
+    await runInSpan(telemetry.tracer, 'seal', { sequence }, async () => {
       log.info('Sealing.', { sequence });
       if (sequence === 1) throw new UnrecoverableError('cannot reach redis://:hunter2@redis');
       await puts.add('put', {});

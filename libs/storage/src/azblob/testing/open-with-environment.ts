@@ -2,7 +2,7 @@ import { type HttpLimits, LIMITS } from '../../http/request-limits.ts';
 import { type Storage } from '../../storage.ts';
 import { parseAzblobAddress } from '../azblob-address.ts';
 import { connectAzblob } from '../azblob-connection.ts';
-import { azblobStorage } from '../azblob-storage.ts';
+import { createAzblobStorage } from '../azblob-storage.ts';
 import { resolveCredentials } from '../credentials.ts';
 
 const ANYBODY = { AZURE_STORAGE_KEY: Buffer.from('any key').toString('base64') };
@@ -13,7 +13,7 @@ export async function openWithEnvironment(
   environment: Readonly<Record<string, string | undefined>> = ANYBODY,
   limits: Partial<HttpLimits> = {},
 ): Promise<Storage> {
-  return azblobStorage(
+  return createAzblobStorage(
     connectAzblob(await resolveCredentials(parseAzblobAddress(url), environment), { ...LIMITS, ...limits }),
   );
 }

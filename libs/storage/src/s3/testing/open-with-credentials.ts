@@ -2,7 +2,7 @@ import { type Storage } from '../../storage.ts';
 import { type HttpLimits, LIMITS } from '../../http/request-limits.ts';
 import { parseS3Address } from '../s3-address.ts';
 import { connectS3, type S3Connection } from '../s3-connection.ts';
-import { s3Storage } from '../s3-storage.ts';
+import { createS3Storage } from '../s3-storage.ts';
 
 /** S3 credentials, under the names of their environment variables. */
 export interface KeyPair {
@@ -18,7 +18,7 @@ export function openWithCredentials(
   keys: KeyPair = ANYBODY,
   limits: Partial<HttpLimits> = {},
 ): Storage {
-  return s3Storage(connectWithCredentials(url, keys, limits));
+  return createS3Storage(connectWithCredentials(url, keys, limits));
 }
 
 /** Opens only the connection, for tests that configure a bucket with raw S3 commands. */
