@@ -15,7 +15,9 @@ describe('npm install', () => {
    * scripts.
    */
   const npm = (words: readonly string[], cwd = folder) => {
-    const mine = Object.entries(process.env).filter(([name]) => !/^(npm_(?!config_)|JEST_|NODE_)/.test(name));
+    const mine = Object.entries(process.env).filter(
+      ([name]) => !/^(npm_(?!config_)|JEST_|NODE_(?!EXTRA_CA_CERTS))/.test(name),
+    );
     return run('npm', words, { cwd, env: Object.fromEntries(mine) });
   };
   const installed = (prefix: string): Promise<{ stdout: string }> =>
