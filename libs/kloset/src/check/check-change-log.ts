@@ -168,7 +168,7 @@ async function reportHolesAndGaps(
     // An object that exists has been reported as corrupt.
     if (previous !== undefined && names.has(previous)) continue;
     const object = changeLogObjectName(id, previous ?? nextId);
-    const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${changeLogObjectName(id, nextId)} is missing.`;
+    const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${nextId} is missing.`;
     addFinding(check, object, { problem: 'missing', message });
   }
   for (const { missed: retraction, isIgnored } of segments)
