@@ -35,9 +35,9 @@ import { RedisMonitor } from './redis/redis-monitor.ts';
 export interface Api {
   /** Starts listening and starts the background tasks. @returns the URL */
   listen(): Promise<string>;
-  /** The URL of the server. @throws before `startListening` has resolved */
+  /** The URL of the server. @throws before `listen` has resolved */
   readonly url: string;
-  /** Waits for running requests and shuts down. The boot stays open. */
+  /** Waits for running requests and shuts down. The resources in `Boot`, such as Redis and the stores, stay open. */
   close(): Promise<void>;
 }
 

@@ -42,8 +42,8 @@ export interface EncryptionContext {
 }
 
 /**
- * `sealed`: queued for the storage writer. `stored`: already in the store. `superseded` and `lost`: its
- * attempt is over.
+ * `sealed`: queued for the storage writer. `stored`: already in the store. `superseded` and `lost`: the backup attempt
+ * that staged the chunk has ended.
  */
 export interface EncryptionResult {
   readonly outcome: 'sealed' | 'stored' | 'superseded' | 'lost';

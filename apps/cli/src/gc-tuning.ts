@@ -9,14 +9,17 @@ export function allowYoungGenerationGrowth(): void {
 }
 
 /**
- * Stops the young generation from growing again. For commands that retain their objects, a large one would
- * hold them twice.
+ * Stops the young generation from growing again. For commands that retain their objects, a large young generation would
+ * hold those objects twice.
  */
 export function limitYoungGeneration(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
 }
 
-/** V8's slowest compiler takes a tenth of the CPU time of a short backup. With this, it compiles only the code of long ones. */
+/**
+ * V8's slowest compiler takes a tenth of the CPU time of a short backup. This raises its thresholds, so that it runs
+ * only during long backups.
+ */
 export function delayOptimizingCompiler(): void {
   setFlagsFromString('--invocation-count-for-turbofan=100000');
   setFlagsFromString('--invocation-count-for-osr=20000');

@@ -32,7 +32,7 @@ export function describeOption({ about, kind, fallback, alsoEnv, required }: Opt
     ...alsoEnv.slice(0, 1),
   ];
   if (notes.length === 0) return about;
-  // A description that ends in parentheses takes the notes into them.
+  // If the description already ends with text in parentheses, the notes are appended inside those parentheses.
   return `${about.endsWith(')') ? `${about.slice(0, -1)}; ` : `${about} (`}${notes.join('; ')})`;
 }
 

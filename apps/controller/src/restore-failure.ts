@@ -22,10 +22,10 @@ export function unsupportedFailure(message: string): RestoreFailure {
   return new RestoreFailure('restore-run.unsupported', message);
 }
 
-/** HTTP statuses below 500 that can pass: a renewed key, a conflict with another writer, and a rate limit. */
+/** HTTP statuses below 500 that indicate a temporary error: a renewed key, a conflict with another writer, and a rate limit. */
 const TEMPORARY_STATUSES = [401, 408, 409, 429];
 
-/** Returns the error for the status if retrying cannot help, and undefined if it may. */
+/** Returns the code and message for the RestoreRun's `status.error` if retrying cannot help, and undefined if it may. */
 export function classifyFailure(
   error: unknown,
 ): { readonly code: string; readonly message: string } | undefined {

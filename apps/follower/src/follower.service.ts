@@ -37,7 +37,7 @@ const SHARE_OF_MEMORY = 0.25;
  * latest snapshot.
  */
 const RESUME_LOOKUPS_AT_ONCE = 4;
-/** Limits concurrent base backups, because waiting for one reads the whole event stream. */
+/** Limits concurrent base backups, because each wait for a backup's result reads the whole event stream. */
 const BACKUPS_AT_ONCE = 8;
 /** Extra base snapshots are not urgent, so they must not fill the queue that scheduled backups wait in. */
 const EXTRA_BASES_AT_ONCE = 2;

@@ -44,9 +44,10 @@ export class MassDeletionAlerts {
       ...deletions,
     ];
     const total = this.#recentActivity.reduce((sum, { deleted }) => sum + deleted, 0);
-    // The removal of a namespace is no news if it has been terminating for hours, which only the longer period shows.
+    // Look back further when a namespace is removed. If it has been terminating for hours, its removal is not a new
+    // mass deletion.
     if (activity.some(hasNamespaceDeletion)) this.#markUnchecked(Date.now() - MASS_DELETION_OPEN_MS);
-    // After an outage of the store, the follower stores deletions that are older than the usual period.
+    // After an outage of the store, the follower stores deletions that are older than the usual lookback period.
     if (deletions.length > 0 && total >= this.#policy.minKeys)
       this.#markUnchecked(this.#recentActivity[0]!.minute * 60_000);
     if (this.#uncheckedSinceMs < Infinity) void this.check();
@@ -89,7 +90,7 @@ export class MassDeletionAlerts {
     );
     const deletions = massDeletions.map((each) => describeMassDeletion(cluster, each, this.#policy));
     if (deletions.length === 0) return;
-    // The record follows a deletion that is still going on. The event is emitted only once.
+    // The record in Redis is updated while a deletion is still in progress. The event is emitted only once.
     const earlierDeletions = deletions.slice(-1 - MAX_EARLIER, -1);
     await recordMassDeletion(redis, store, { ...deletions.at(-1)!, cluster, earlier: earlierDeletions });
     for (const deletion of deletions) {

@@ -1,7 +1,10 @@
 import { type Cluster, changeLogObjectName, putObject, readEncryptedSegment } from '@etcd-kloset/kloset';
 import { type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 
-/** The limit applies to each target store. A roll-up is stored right after a small segment, and a copy may take longer than a short interval. */
+/**
+ * The limit applies to each target store. Copies can overlap, because a roll-up is stored right after a small segment,
+ * and a copy may outlast a short follow interval.
+ */
 const MAX_RUNNING_COPIES = 4;
 
 /**

@@ -4,7 +4,10 @@ import { HostFileCollector } from '@etcd-kloset/backup';
 import { createCredentialRing, readCredentialFile } from '@etcd-kloset/kloset';
 import { InstallerError } from './errors.ts';
 
-/** Short, so that a snapshot has the encryption key that its Secrets were just rewritten with. */
+/**
+ * The interval is short, so that a snapshot taken just after Kubernetes Secrets were re-encrypted includes the new
+ * encryption key.
+ */
 const INTERVAL_MS = 10_000;
 
 /** Keeps the files of this kubeadm node ready for the snapshot worker in the same pod, until the process ends. */

@@ -141,8 +141,8 @@ async function emitUnreachable({ redis, job }: BackupRun, error: KlosetError): P
 }
 
 /**
- * Delays the job during a store outage, until `limits.storeOutage` has passed. This uses no attempt and holds
- * no worker.
+ * Delays the job during a store outage, until `limits.storeOutage` has passed. The delay does not count against the
+ * job's attempts, and does not occupy a worker.
  */
 async function delayForOutage(
   { config, job, log, redis, token }: BackupRun,

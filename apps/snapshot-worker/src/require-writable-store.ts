@@ -4,7 +4,10 @@ import { FullStores, probeWrite } from '@etcd-kloset/platform';
 import { StorageError } from '@etcd-kloset/storage';
 import { type BackupRun } from './context.ts';
 
-/** These can differ between services and between clusters, so each backup probes for itself. */
+/**
+ * Permissions can differ between services and between clusters, so each backup tests its own write access after one of
+ * these errors.
+ */
 const PERMISSION_ERRORS = new Set(['storage.read-only', 'storage.denied']);
 
 /**

@@ -75,7 +75,8 @@ export async function runScheduledCheck(
   };
   await recordRun(redis, store, 'check', run);
   if (reportFailure === undefined) return run;
-  // A storage error would count as an outage, and the job would read the data again at every retry.
+  // The storage error is wrapped, because it would otherwise count as an outage, and the job would read the data again
+  // at every retry.
   throw new KlosetStoreError(
     'check.report-not-stored',
     `The check's report was not stored: ${reportFailure.message}`,

@@ -61,7 +61,7 @@ export class MaintenanceProcessor extends QueueProcessor {
       if (!isStoreOutage(error)) throw error;
       throw outageError(error, await resolveOutageDeadline(job, this.boot.config.limits.storeOutage));
     }
-    // Accepting a history resumes retention, so prune now instead of at the next scheduled time.
+    // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
     if (task === 'accept')
       await addUniqueJob(this.#queues.of(store), 'prune', { version: 1, store, task: 'prune' });
     return undefined;

@@ -170,8 +170,8 @@ function describeRetentionStop(cluster: string, { code, message }: RetentionAnom
 }
 
 /**
- * The cluster name from the newest snapshot whose name matches the folder. A key for one folder can write any
- * name.
+ * The cluster name from the newest snapshot whose name matches the folder. The match is checked because a key that is
+ * limited to one cluster's folder can write any name into a snapshot.
  */
 function readClusterName({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 'decisions'>): string {
   return (

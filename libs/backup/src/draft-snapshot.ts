@@ -289,7 +289,8 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     sink,
     parent,
     spoolFolder,
-    // A follower's extra base snapshots are incremental.
+    // A cluster with a change log also needs the basis for incremental snapshots, because the follower's extra base
+    // snapshots are incremental.
     isBasis: options.fullEveryMs !== undefined || options.verifyChangeLog === true,
     isNewCluster: options.isNewCluster,
     facts: {

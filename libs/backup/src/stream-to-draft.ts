@@ -95,7 +95,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
   return { draft, loadTable: storedRows.loadTable };
 }
 
-/** Near the quota, the record also says what fills the database. */
+/** If the database is near its quota, adds the key prefixes that use the most space to the record options. */
 function withLargestPrefixes(options: MakeDraftOptions, rows: RowSequence, file: DecodedFile): RecordOptions {
   const { facts, intake } = options;
   const { database } = facts.etcd;

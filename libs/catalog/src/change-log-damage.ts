@@ -14,7 +14,7 @@ import {
 import { findNewestPiece, getHighestRevision } from './current-timeline.ts';
 import { listIntactRanges } from './restore-ranges.ts';
 
-/** Stored changes that cannot be restored any more. They end a restore range. */
+/** Stored changes that cannot be restored any more. A range of restorable revisions ends where the damage begins. */
 export interface ChangeLogDamage {
   readonly kind: 'missing' | 'corrupt' | 'revoked-key';
   /** The revisions greater than `after` and up to `to` are affected. `to` is unknown if the damage is at the end of the change log. */

@@ -50,7 +50,10 @@ export interface FollowerLiveness {
   readonly upToDateAt: Date;
   /** A running follower stores its next segment by this time, even on an idle cluster. Undefined if the follower was stopped. */
   readonly nextRecordBy: Date | undefined;
-  /** Whether the last segment is a heartbeat. The next one may then follow only after minutes, although a write would be stored in time. */
+  /**
+   * Whether the last segment is a heartbeat. If so, the next segment may be minutes away, although a write to etcd
+   * would still be stored on time.
+   */
   readonly isIdle: boolean;
 }
 
@@ -99,7 +102,7 @@ export async function readChangeLogState(
     damagedIds,
     true,
   );
-  // A follower that died before the latest snapshot must not be forgotten.
+  // If there are no recent segments, read older ones, so that a follower that died before the latest snapshot is still reported.
   const follower = findFollowerLiveness(
     history.segments.length > 0
       ? history.segments
@@ -172,7 +175,10 @@ function findTimelineEnd(
   };
 }
 
-/** Like {@link findTimelineEnd}, but reads the segments on the way, so that the result is certain to be intact. */
+/**
+ * Like {@link findTimelineEnd}, but also reads the rows of every segment that a restore would replay, so that the
+ * result is certain to be intact.
+ */
 export async function findIntactTimelineEnd(
   cluster: Cluster,
   [history, timeline, base, isCurrent]: readonly [StoredHistory, Timeline, SnapshotSummary, boolean],
@@ -242,7 +248,7 @@ export async function findNewestWriteAfterSnapshot(
   const newestPiece = pieces.toSorted(compareByObservation).at(-1);
   if (newestPiece === undefined) return undefined;
   const revision = getLastRevision(newestPiece);
-  // A file with the same last revision has the same data.
+  // An imported file that ends with the same revision as the stored history has the same data, so no write is left out.
   if (
     !isLive &&
     (revision === 1 || checkpointsMatch(findEndCheckpoint(newestPiece), findEndCheckpoint(summary))) &&

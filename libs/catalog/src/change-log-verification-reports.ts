@@ -37,7 +37,7 @@ export async function verifyAllChangeLogs(
           upTo: snapshots[index + 1]?.revision,
           signal,
         });
-      // The check reports corrupt objects itself.
+      // Corrupt objects are ignored here, because the store check reports them separately.
       const result = await ignoreObjectError(runVerification(), signal);
       if (result !== undefined && result.status !== 'unverified') reports.push({ snapshot: id, ...result });
     }

@@ -1,4 +1,4 @@
-/* The state of a store's clusters and its open problems, without the services. */
+/* Reads the state of a store's clusters and its open problems directly from the store, without using the services. */
 import {
   findHarmfulRules,
   type KeyRing,
@@ -57,7 +57,7 @@ export interface StatusOptions extends HealthPolicy {
   /** The namespaces whose deletion is routine. */
   readonly ignoreNamespaces?: readonly string[] | undefined;
   readonly now: Date;
-  /** The list of the previous run, if the caller keeps it. Problems then keep their start times. */
+  /** The problem list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;
 }
 
@@ -130,7 +130,7 @@ export async function readStoreStatus(
   };
 }
 
-/** The clusters of {@link readStoreStatus}. */
+/** Like {@link readStoreStatus}, but returns only the cluster states. */
 export async function readClusterStates(
   ...args: Parameters<typeof readStoreStatus>
 ): Promise<readonly ClusterState[]> {

@@ -1,7 +1,8 @@
 /*
  * Decides which timeline the cluster is on, and reads as little of the history as a question needs.
  *
- * Invariant: the current timeline is the one that etcd showed last to a backup or a follower. An imported file never displaces it,
+ * Invariant: the current timeline is the one that a backup or a follower most recently observed in etcd. An imported
+ * file never displaces it,
  * because nothing links a file to the cluster.
  */
 import {
@@ -41,7 +42,8 @@ export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | 
   const liveTimelines = timelines
     .filter((each) => !isImport(each))
     .map((timeline) => ({ timeline, newest: findNewestPiece(timeline) }));
-  // Version 0.1 recorded no evidence against a wrong clock, so the order of its snapshots decides.
+  // Version 0.1 recorded nothing that could reveal a wrong clock, so its timelines keep the order of their snapshots
+  // and are not sorted by time.
   const isOrderedByTime = liveTimelines.some(
     ({ timeline }) => timeline.snapshots.at(-1)!.etcd.timeline !== undefined,
   );
@@ -104,9 +106,10 @@ export function describeDoubtAboutOrder({ segments }: StoredHistory, timeline: T
 }
 
 /**
- * Reads the history from a snapshot on. If the change log since then does not simply continue these snapshots, it reads all of it.
+ * Reads the history since the first of the given snapshots. If the change log since then does not simply continue these
+ * snapshots, the whole history is read instead.
  *
- * @param recent the snapshots from that one on
+ * @param recent the snapshot to start at, and all later ones
  * @throws StorageError; the signal's reason
  */
 export async function readRecentHistory(

@@ -16,7 +16,7 @@ export interface DeletedKeyQuery {
   readonly until: Date | undefined;
   /** Whether to include the kinds that Kubernetes deletes all the time. */
   readonly routine: boolean;
-  /** Whether to include the keys that exist again. Default: false. */
+  /** Whether to include deleted keys that have since been recreated. Default: false. */
   readonly recreated?: boolean;
   /** Gets each key as Latin-1, with the key prefixes of the cluster's API servers. */
   readonly matches: (key: string, prefixes: readonly string[]) => boolean;
@@ -41,7 +41,7 @@ type WithView = <Result>(
   work: (view: KeyView) => Promise<Result>,
 ) => Promise<Result>;
 
-/** Bounds the work of one request. */
+/** The maximum number of snapshot views that one request searches, which limits its cost. */
 const MAX_VIEWS = 48;
 
 /** @returns the newest deletions first, and the time of the newest stored write */
@@ -165,7 +165,7 @@ function mayHaveDeletions(
   { since, until, routine }: DeletedKeyQuery,
 ): boolean {
   if (receivedMs < +since) return false;
-  // Segments from version 0.1 have no counts.
+  // Segments from version 0.1 have no activity counts, so they are assumed to contain deletions.
   return (
     activity?.some(
       ({ minute, kind, deleted }) =>

@@ -17,9 +17,10 @@ const SAMPLED_OBJECTS = 4;
 
 /**
  * Finds out whether the locks that protect a snapshot are about to expire. `locks extend` renews a lock when half of its period is
- * left, so a quarter means that the command does not run. A sample is enough: it includes the oldest objects, which expire first.
+ * left, so a lock with only a quarter left shows that the command is not being run. A sample is enough: it includes the
+ * oldest objects, which expire first.
  *
- * @returns undefined if the locks last, or if the store uses none
+ * @returns undefined if no lock expires soon, or if the store uses none
  * @throws StorageError
  */
 export async function findExpiringLock(
@@ -43,7 +44,8 @@ export async function findExpiringLock(
     ];
     const locks = await Promise.all(names.map((name) => lock.getLock(name)));
     const earliestExpiry = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
-    // Writers cannot read a bucket's default period. It is at most the time from the store's creation to this expiry.
+    // Writers cannot read a bucket's default lock period. That period is at most the time from the store's creation to
+    // this expiry.
     const warnMs =
       periodMs === undefined
         ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(created)) / 4)

@@ -33,8 +33,9 @@ export async function findRevisionByLeaseRenewals(
 }
 
 /**
- * Reads the renewals of Kubernetes Lease objects in a snapshot, by revision. Each carries its own time, so they date revisions where
- * there is no change log. The times come from different hosts, and may go back a little.
+ * Reads the renewals of Kubernetes Lease objects in a snapshot, by revision. Each renewal contains a timestamp, which
+ * gives the time of its revision where there is no change log. The timestamps come from different hosts, and may be
+ * slightly out of order.
  *
  * @throws what {@link viewSnapshot} throws
  */

@@ -83,7 +83,8 @@ export async function resolveRestorePoint(
   const store = withRestoreMemo(opened.store);
   const resolvePoint = () => resolveOnce({ store, ring: opened.ring }, request, signal);
   const point = await chooseConfirmedPoint(store, request.time, resolvePoint, signal);
-  // The caller may write through the cluster, or keep it for long, so it gets its own handle back.
+  // The caller may write through the cluster, or keep it for long, so the result has the caller's original store handle
+  // instead of the caching one.
   return { ...point, cluster: { ...point.cluster, store: opened.store } };
 }
 
@@ -150,7 +151,10 @@ async function readNamedSummary(
   };
 }
 
-/** Warns if another cluster has used the name, and about unreadable records that an imported file keeps from being `latest`. */
+/**
+ * Warns if another cluster has used the name, and about unreadable snapshot records that would be `latest` if there
+ * were no newer imported file.
+ */
 async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise<string[]> {
   if (summary.source === 'cluster' && summary.insteadOf === undefined) return listContestWarnings(summary);
   const { intact: intactSnapshots, unreadable: unreadableSnapshots } = await readSnapshotCatalog(cluster);

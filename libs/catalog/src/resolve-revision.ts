@@ -1,4 +1,7 @@
-/* Resolves `latest --revision N`. After a rollback, one number stands for different data, and `latest` means the current timeline. */
+/*
+ * Resolves `latest --revision N`. After a rollback, the same revision number refers to different data in each timeline,
+ * and `latest` means the current timeline.
+ */
 import {
   createReplayPlanner,
   getLastRevision,
@@ -78,7 +81,8 @@ export async function resolveRevision(
   const isRolledBack =
     numbers.size > Math.max(...numbers) - Math.min(...numbers) &&
     firstSnapshots.every((each) => isSameEtcd(each, latestSnapshot));
-  // In version 0.2, a higher number on an older snapshot means that times and rollbacks contradict each other.
+  // In version 0.2, a higher timeline number on an older snapshot means that the snapshot times contradict the order of
+  // the rollbacks.
   const isCertain =
     latestSnapshot.etcd.linkedRevision !== undefined ||
     !earlierMatches.some(

@@ -41,7 +41,8 @@ export async function resolveTime(
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = namedSnapshot;
   const allSnapshots = await listWithNamedSnapshot(namedSnapshot);
-  // If the clocks of its host and the store disagreed, a snapshot is certainly earlier only if it is so by both.
+  // If the clocks of its host and the store disagreed, a snapshot certainly precedes the requested time only if both
+  // clocks say so.
   const isCertainBase = (each: SnapshotSummary): boolean =>
     each.source === 'cluster' &&
     each.insteadOf === undefined &&
@@ -138,7 +139,8 @@ function findLastKnownState(
     candidates.findLast(({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined);
   if (bestCandidate === undefined) return undefined;
   const { timeline, state } = bestCandidate;
-  // If only damaged objects have the revision, the restore names them.
+  // If only damaged objects have the revision, choose a base snapshot anyway, so that the restore reports which objects
+  // are damaged.
   const base =
     chooseBaseSnapshot(listIntactRanges(timeline, damaged), state.revision) ??
     chooseBaseSnapshot(listRestoreRanges(timeline), state.revision);

@@ -27,16 +27,16 @@ import { findKnownDamage } from './known-damage.ts';
 import { chooseBaseSnapshot, listIntactRanges, type RestoreRange } from './restore-ranges.ts';
 
 export interface SnapshotCatalog {
-  /** The snapshots that count, in the order of their creation. */
+  /** The snapshots that are not forgotten, backdated or written with a revoked key, in the order of their creation. */
   readonly counting: readonly SnapshotSummary[];
-  /** Those of them that have lost no data. The last one is `latest`. */
+  /** The snapshots in `counting` that have lost no data. The last one is `latest`. */
   readonly intact: readonly SnapshotSummary[];
   /** Ids of the snapshots that do not count because their key was revoked. */
   readonly revoked: readonly string[];
   readonly unreadable: readonly UnreadableSnapshot[];
 }
 
-/** A restore range with the catalog's verdict on it. */
+/** A range of restorable revisions, with whether it is on the current timeline and how far it is verified. */
 export interface RestorePoints extends RestoreRange {
   readonly isCurrentTimeline: boolean;
   /** The newest revision in the range that a backup, a check or a drill has verified against etcd's hashes. */

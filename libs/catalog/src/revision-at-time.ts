@@ -23,7 +23,7 @@ export interface RevisionAtTime {
   readonly uncertainUpTo?: number | undefined;
 }
 
-/** What one timeline knows about a time. */
+/** The state of the cluster at a requested time, according to one timeline. */
 export interface StateAtTime extends RevisionAtTime {
   /** The last time, up to the requested one, at which the cluster is known to have been on this timeline. */
   readonly seenAtMs: number;
@@ -42,7 +42,7 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
   return { revision, written, next, uncertainUpTo };
 }
 
-/** @returns undefined if the timeline knows nothing that early */
+/** @returns undefined if the timeline has no revision that was certainly written by that time */
 export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | undefined {
   const timeMs = time.getTime();
   const segments = timeline.segments.filter(isObservation);
@@ -141,7 +141,7 @@ function findLastCertainRevisionAt(
   return bestMatch;
 }
 
-/** A segment that holds a revision; one with write times if there is a choice. */
+/** Finds a segment that contains the revision, preferring one that has write times. */
 function findSegment(segments: readonly SegmentOutline[], revision: number): SegmentOutline | undefined {
   const containingSegments = segments.filter(({ after, to }) => after < revision && revision <= to);
   return containingSegments.find(({ writeTimes }) => writeTimes !== '') ?? containingSegments[0];

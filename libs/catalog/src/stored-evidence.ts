@@ -49,7 +49,10 @@ export interface StoredEvidence {
   readonly newest: SnapshotSummary | undefined;
   /** The newest verified snapshot whose objects all exist. Only a check shows whether they are intact. */
   readonly newestVerified: SnapshotSummary | undefined;
-  /** The same for the snapshots that count towards the RPO, which include imports. An extra base snapshot counts only if no other does. */
+  /**
+   * The newest snapshot that counts towards the RPO and whose objects all exist. It may be an imported file. An extra
+   * base snapshot counts only if no other does.
+   */
   readonly restorable: SnapshotSummary | undefined;
   /** Newer verified snapshots that cannot be restored, newest first. */
   readonly incomplete: readonly IncompleteSnapshot[];
@@ -139,13 +142,16 @@ export async function readStoredEvidence(
   };
 }
 
-/** The anomaly that would stop `forget`. Until retention has run, frequent backups are none, because no interval is known. */
+/**
+ * The anomaly that would stop `forget`. Until retention has run, frequent backups do not count as an anomaly, because
+ * the usual backup interval is unknown.
+ */
 async function findRetentionStop(cluster: Cluster): Promise<Failure | undefined> {
   const { stopped: anomaly, history } = await planForget(cluster, { rules: { last: -1 } });
   return history.accepted !== undefined || anomaly?.code === 'retention.collapse' ? anomaly : undefined;
 }
 
-/** What a cache of the snapshot listing cannot know about a cluster. */
+/** The facts about a cluster that cannot be derived from a cached snapshot listing. */
 export interface CatalogFindings {
   /** The id of the snapshot that `latest` means. */
   readonly latest?: string | undefined;
@@ -191,7 +197,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
   };
 }
 
-/** Without a limit, a follower is late once it has missed the time that it named for its next segment. */
+/** If no maximum lag is configured, a follower is late once it has missed the deadline that it recorded for its next segment. */
 export function toOptionalFollower({
   upToDateAt,
   nextRecordBy,

@@ -1,7 +1,8 @@
 /*
  * Decides, whenever the follower connects to etcd, whether it may continue its chain of segments.
  *
- * Invariant: a chain continues only after etcd has shown the chain's last rows again. The end of the stored history is compared too,
+ * Invariant: a chain continues only after its last rows have been read from etcd again and found unchanged. The end of
+ * the stored history is compared too,
  * because a backup or another follower may have seen writes that a rollback has since undone.
  */
 import { isKlosetError } from '@etcd-kloset/errors';
@@ -23,7 +24,10 @@ import {
 import { findResumePoint, readLatestHistoryEnd, type ResumePoint } from './resume-point.ts';
 import { type StoredTimes } from './stored-until-tracker.ts';
 
-/** A reconnection waits this long for the store. The follower then continues, and readers compare its segments instead. */
+/**
+ * A reconnection waits this long for the store. The follower then continues without comparing etcd with the store, and
+ * readers of the change log compare its segments instead.
+ */
 const STORE_WAIT_MS = 10_000;
 
 /** The state that the watcher shares with the writer of segments. */

@@ -95,7 +95,10 @@ function estimateLastWriteTime(segment: SegmentOutline): Date {
     : receivedAt;
 }
 
-/** A restore can change the cluster id, and losing the data then changes it back. The members keep their addresses. */
+/**
+ * Compares peer URLs as well as cluster ids. A restore can change the cluster id, and losing the data then changes it
+ * back, but the members keep their addresses.
+ */
 export function isSameEtcd(
   { etcd: a }: Pick<SnapshotSummary, 'etcd'>,
   { etcd: b }: Pick<SnapshotSummary, 'etcd'>,

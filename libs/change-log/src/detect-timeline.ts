@@ -5,7 +5,7 @@
  * - Every piece of evidence is checked, and one that matches never outweighs one that does not. Any contradiction starts a timeline.
  * - The snapshot records up to which revision its rows link it to the store. If etcd has compacted the end of the stored history, the
  *   number is kept for a follower that is still running, but readers do not rely on it beyond that revision.
- * - The number depends only on the store and the cluster, so concurrent backups agree on it.
+ * - The timeline number depends only on the store and the cluster, so concurrent backups agree on it.
  */
 import {
   type Checkpoint,
@@ -64,7 +64,7 @@ export interface ObservedState {
 
 export interface TimelineLink {
   readonly timeline: number;
-  /** 0 for the first snapshot of a timeline. */
+  /** The revision up to which the snapshot's rows match the stored history. It is 0 for the first snapshot of a timeline. */
   readonly linkedRevision: number;
 }
 

@@ -4,7 +4,10 @@ import { createLimiter } from '@etcd-kloset/timing';
 import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
 import { getResourceKind } from './write-activity-counter.ts';
 
-/** Deletions beyond this limit count as ordinary deletions, so that their segment is not delayed. */
+/**
+ * The maximum number of pending lease lookups. Further deletions count as ordinary deletions, so that their segment is
+ * not delayed.
+ */
 const MAX_WAITING = 10_000;
 const REQUESTS_AT_ONCE = 4;
 
@@ -20,7 +23,10 @@ export class EndedLeases {
     this.#client = client;
   }
 
-  /** Whether a revision only deleted keys of one lease. Kubernetes gives leases only to routine kinds, so its keys cost no request. */
+  /**
+   * Whether a revision only deleted keys of one lease. Kubernetes attaches leases only to kinds whose deletion is
+   * routine anyway, so etcd is not asked about Kubernetes keys.
+   */
   check({ revision, rows }: WatchedRows): Promise<boolean> | undefined {
     if (this.#waiting >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
       return undefined;

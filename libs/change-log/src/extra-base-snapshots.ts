@@ -2,7 +2,7 @@
  * Takes an extra base snapshot when a restore would have to replay too much of the change log.
  *
  * The decision is made from the store, so a scheduled backup or another follower's snapshot counts as a base. The follower's own count
- * of stored changes says only when to look.
+ * of stored changes only determines when to check the store.
  */
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
@@ -20,7 +20,10 @@ import { type FollowOptions } from './follow-options.ts';
 
 /** A snapshot of Kubernetes holds up to ten minutes of history, so more frequent ones would overlap. */
 const MIN_INTERVAL_MS = 10 * 60_000;
-/** The follower looks at the store again after at least this share of the limit. It also delays each look by up to this share at random, so that two followers rarely take a snapshot together. */
+/**
+ * The follower checks the store again only after it has stored at least this fraction of the replay size limit. It also
+ * delays each check by up to this fraction at random, so that two followers rarely take a snapshot together.
+ */
 const STEP_SHARE = 1 / 20;
 
 type Origin = Pick<SegmentDescription, 'etcdCluster' | 'timeline'>;
@@ -80,7 +83,7 @@ export class ExtraBaseSnapshots {
     };
     try {
       const size = await measureWithLimit();
-      // Another snapshot may have been stored by the time that this cluster's turn comes.
+      // Another snapshot may have been stored while this cluster waited for the concurrency limit, so the size is measured again.
       const { bytes, limit } = await (limitSnapshots === undefined || size.bytes <= size.limit
         ? takeSnapshotIfReplayTooLong(size)
         : unlessAborted(

@@ -50,7 +50,7 @@ export function findLastBackup(
   );
 }
 
-/** Returns the first readable summary that matches. It gives up after a few. */
+/** Returns the first readable summary that matches. At most `MAX_SNAPSHOTS_READ` summaries are read. */
 export async function findFirstSummary(
   cluster: Cluster,
   ids: readonly string[],

@@ -57,7 +57,8 @@ export async function followCluster(options: FollowOptions): Promise<void> {
     { pending: pendingSegments, times, clock },
     abortWithError,
   );
-  // If the machine was reverted together with etcd, the watch is still open, but the store holds a future that no longer exists.
+  // If the machine was reverted together with etcd, the watch is still open, but the store holds later revisions that
+  // etcd no longer has.
   clock.onJump = (lastCertainMs) => {
     pendingSegments.withdrawTimes(lastCertainMs);
     watcher.reconnect();

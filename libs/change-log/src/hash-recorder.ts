@@ -7,7 +7,7 @@ import {
 import { type FollowOptions } from './follow-options.ts';
 import { type PendingSegments } from './pending-segments.ts';
 
-/** Short intervals add no load on etcd, because the follower still looks for a compaction only this often. */
+/** The minimum time between checks for a compaction, so that a short upload interval adds no load on etcd. */
 const MIN_CHECK_MS = 10_000;
 
 /** Records etcd's compactions and hashes for one chain. A restore leaves out the compacted rows, and is verified against the hashes. */

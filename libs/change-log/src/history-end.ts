@@ -33,7 +33,7 @@ export interface HistoryEnd extends HistoryTail {
   readonly timeline: number;
   /** The highest timeline number that was found. */
   readonly highestTimeline: number;
-  /** The piece that was observed last. */
+  /** The snapshot or segment that was observed last. */
   readonly newest: HistoryPiece;
   /** The newest snapshot of a running cluster. It may be from another timeline. */
   readonly snapshot: SnapshotSummary;

@@ -10,7 +10,10 @@ export class SharedMemoryBudget {
   readonly #usage = new Map<Participant, number>();
   #bytes = 0;
 
-  /** @param maxBytes can be exceeded by as much again, if one cluster uses all of it and the others claim their shares */
+  /**
+   * @param maxBytes the budget; total usage can reach twice this value if one cluster uses all of it and the others
+   * claim their shares
+   */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }

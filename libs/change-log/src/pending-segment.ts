@@ -128,7 +128,7 @@ export class PendingSegment {
   /**
    * Returns the header fields, as soon as the base snapshot and the leases are known.
    *
-   * @param prefixes the key prefixes of the API servers. Those that the segment reveals are added.
+   * @param prefixes the key prefixes of the API servers. Prefixes that are discovered in this segment are appended to the array.
    */
   async buildHeader(prefixes = [...KNOWN_PREFIXES]): Promise<SegmentDescription> {
     const timelyArrivals = this.revisions

@@ -71,7 +71,10 @@ export class PendingSegments {
     this.#heartbeats.restart();
   }
 
-  /** Records that a watch begins. A segment never spans two, because etcd may have been rolled back and forth in between. */
+  /**
+   * Records that a watch begins. A segment never spans two watches, because etcd may have been rolled back and forth in
+   * between.
+   */
   recordConnection(connectedAt: number, revision: number, askedAt: number): void {
     this.#closeWithLastContact();
     this.#contact = { connectedAt, seenAt: askedAt };
@@ -96,7 +99,10 @@ export class PendingSegments {
     this.#closed.at(-1)!.liveness.nextRecordBy = undefined;
   }
 
-  /** Withdraws the times of everything that is not stored yet, because they were measured with a clock that had stood still. */
+  /**
+   * Invalidates the timestamps of all changes that are not stored yet, because they were measured with a clock that had
+   * stood still.
+   */
   withdrawTimes(lastCertainMs: number): void {
     this.closeOpenSegment();
     const [atMs, connectedAt] = [this.#clock.now(), this.#clock.storeNow()];
@@ -168,7 +174,10 @@ export class PendingSegments {
     if (openSegment !== undefined && openSegment.revisions.length > 0) this.#close(openSegment);
   }
 
-  /** Closes the open segment even without changes, if that keeps the last time at which an ended watch was up to date. */
+  /**
+   * Closes the open segment after a watch has ended. An empty segment is closed too, if it is needed to record when the
+   * watch was last up to date.
+   */
   #closeWithLastContact(): void {
     const openSegment = this.#open;
     const hasUnrecordedContact =

@@ -37,7 +37,10 @@ export interface ReplayedState {
 interface ReplayOptions {
   /** The segments of the snapshot's timeline. Default: they are read from the store. */
   readonly segments?: readonly SegmentOutline[] | undefined;
-  /** How many bytes of decoded rows may stay in memory for later readers. As many again stay there encrypted. Default: none. */
+  /**
+   * How many bytes of decoded rows may stay in memory for later readers. The same number of bytes may also stay in
+   * memory in encrypted form. Default: none.
+   */
   readonly maxHeldBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }

@@ -20,11 +20,11 @@ import { type WatchedRow } from './watch-events-to-rows.ts';
 /** The last revision that can be restored, from which a follower continues. */
 export interface ResumePoint extends HistoryTail {
   readonly timeline: number;
-  /** The id of the segment that ends there. */
+  /** The id of the segment that ends at the resume point. */
   readonly previous: string | undefined;
   /** Tests a row against `lastRow`. */
   readonly matchesHash: ((row: WatchedRow) => boolean) | undefined;
-  /** The newest stored history, if it goes further. That happens after a segment was lost. */
+  /** The end of the stored history, if it is later than the resume point. That happens after a segment was lost. */
   readonly beyond: HistoryEnd | undefined;
 }
 

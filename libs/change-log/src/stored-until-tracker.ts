@@ -1,4 +1,4 @@
-/** How far a store has every write to a cluster. */
+/** The time and revision up to which a store has every write to a cluster. */
 export interface StoredUntil {
   /** Every write that was made by this time is stored. */
   readonly time: Date;

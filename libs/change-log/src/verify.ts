@@ -40,11 +40,14 @@ import {
 import { replayChangeLog } from './replay.ts';
 
 const NO_KEY = new Uint8Array(0);
-/** The changes up to the hash after a restore point stay in memory up to this size. They usually span five minutes. */
+/**
+ * The changes between a restore point and the next recorded hash stay in memory up to this size. They usually span five
+ * minutes.
+ */
 const MAX_HELD_BYTES = 8 * 1024 * 1024;
 
 /**
- * Verifies a replayed state with the two hashes around it.
+ * Verifies a replayed state against the recorded HashKV values just before and just after its revision.
  *
  * @param state as `replayChangeLog` returned it
  * @param segments of its timeline

@@ -55,7 +55,10 @@ export class ContactMonitor {
     };
   }
 
-  /** After a pause, the next messages may come from a server that has been replaced since, whatever revision it has now. */
+  /**
+   * Starts a short period in which messages count as buffered. After a pause, they may come from an etcd server that
+   * has since been replaced, regardless of etcd's current revision.
+   */
   beginDraining(): void {
     this.#drainedAt = performance.now() + DRAIN_MS;
   }

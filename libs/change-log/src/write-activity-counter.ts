@@ -2,7 +2,10 @@ import { isRoutinelyDeletedKind, LEASED_KEYS, type SegmentActivity } from '@etcd
 import { parseObjectKey } from '@etcd-kloset/kubernetes/object-key';
 import { KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
 
-/** Keeps a header small. Further kinds are counted with the keys that have no kind. */
+/**
+ * Limits the activity entries, to keep the segment header small. Further resource kinds are counted with the keys that
+ * have no kind.
+ */
 const MAX_ENTRIES = 256;
 const MAX_NAMESPACES_PER_ENTRY = 32;
 /** `pods`, or `cert-manager.io/certificates` for a resource whose keys contain its group. */
@@ -21,7 +24,10 @@ interface KeyPlace {
   readonly namespace?: string | undefined;
 }
 
-/** A writer key can read headers, so the result contains no other part of the key. */
+/**
+ * Returns only the resource kind and namespace of an etcd key, because they go into segment headers, which a writer key
+ * can read.
+ */
 function locateKey(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
   const text = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
     'latin1',
@@ -83,7 +89,9 @@ export class ActivityCounter {
   #findEntry({ atMs }: Change, ownKind: string): SegmentActivity {
     const minute = Math.floor(atMs / 60_000);
     const hasSpace = this.#entries.size < MAX_ENTRIES || this.#entries.has(`${minute} ${ownKind}`);
-    // After a long outage, one segment spans many minutes. A deleted namespace must still be seen, and routine deletions not counted.
+    // After a long outage, one segment spans many minutes. Namespaces and routinely deleted kinds keep their own
+    // entries beyond the limit, so that a deleted namespace is still detected and routine deletions are not counted as
+    // ordinary ones.
     const kind = hasSpace || ownKind === 'namespaces' || isRoutinelyDeletedKind(ownKind) ? ownKind : '';
     const entry = this.#entries.get(`${minute} ${kind}`) ?? { minute, kind, written: 0, deleted: 0 };
     this.#entries.set(`${minute} ${kind}`, entry);

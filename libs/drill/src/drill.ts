@@ -289,7 +289,10 @@ async function verifyChangeLogAfter(
 /** etcd preallocates two write-ahead log files of 64 MB each. */
 const LOG_BYTES = 128_000_000;
 
-/** Drops the proof for another revision, because the members verified only the state that was backed up. */
+/**
+ * Marks the summary as unverified if it was derived for another revision than the snapshot's own, because the members
+ * verified only the state that was backed up.
+ */
 function summaryWithoutInapplicableProof({ summary, original }: OpenedSnapshot): SnapshotSummary {
   return original === undefined
     ? summary

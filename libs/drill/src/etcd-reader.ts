@@ -55,7 +55,8 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
       return await unlessAborted(send({ deadline: Date.now() + limitMs }), signal);
     } catch (cause) {
       signal?.throwIfAborted();
-      // An EtcdError fails the drill. A defect in the client says nothing about the snapshot.
+      // A TypeError is a bug in the client and says nothing about the snapshot. It is rethrown unwrapped, because an
+      // EtcdError would fail the drill.
       if (cause instanceof TypeError) throw cause;
       const message = `${endpoint} failed a request: ${(cause as Error).message}`;
       throw new EtcdError(classifyFailure(cause), message, { context: { endpoint }, cause });

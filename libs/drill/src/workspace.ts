@@ -44,12 +44,12 @@ export async function createDrillWorkspace(
   mostBytes = Infinity,
 ): Promise<DrillWorkspace> {
   const folder = await makeFolder(parent, neededBytes, warn, mostBytes);
-  // Give the guard its own process group, so that it survives Ctrl-C and can clean up.
+  // Give the cleanup process its own process group, so that it survives Ctrl-C and can clean up.
   const guard = spawn('/bin/sh', ['-c', GUARD, 'etcd-kloset-drill', folder], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });
-  // Ignore a missing or killed guard, because the drill also cleans up itself.
+  // Ignore a cleanup process that could not start or was killed, because the drill also does its own cleanup.
   guard.on('error', () => undefined);
   guard.stdin.on('error', () => undefined);
   guard.unref();

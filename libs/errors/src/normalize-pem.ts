@@ -15,7 +15,8 @@ export function normalizePem(text: string): string {
     label: label!,
     base64: body!.replace(FILLER, ''),
   }));
-  // A block that is cut off must not vanish, and the headers of an encrypted key must keep their lines.
+  // Return the text unchanged if a block is truncated or has the headers of an encrypted key. Normalising would drop
+  // the truncated block, or join the header lines.
   const isComplete = blocks.length > 0 && blocks.length === pem.split('-----BEGIN').length - 1;
   if (!isComplete || blocks.some(({ base64 }) => base64.includes(':'))) return text;
   return blocks

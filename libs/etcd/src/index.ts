@@ -1,6 +1,6 @@
 /**
  * An etcd client for backups: members, status, hashes, the snapshot stream, watches and key access. Only
- * `writeIf`, `grantLease`, `disarm` and the membership calls modify a cluster.
+ * `writeIf`, `grantLease`, `disarmAlarm` and the membership calls modify a cluster.
  */
 
 export { type AuthUser, decodeAuthUser } from './client/auth-status.ts';

@@ -74,7 +74,7 @@ async function findContainerStart(
     const container = await parseContainerRun(files, words, service.variables);
     if (container === undefined) continue;
     const startCommand = resolveCommandLine(container, 'etcd');
-    // Flags alone are for the entry point of some other image.
+    // A command line that still starts with a flag goes to the entry point of an image that is not etcd.
     const command =
       startCommand[0]?.startsWith('-') === true
         ? undefined

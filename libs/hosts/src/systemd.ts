@@ -181,7 +181,7 @@ function parseExecStart(text: string, variables: Variables): string[] {
 async function createSpecifierExpander(files: HostFiles, unit: string): Promise<(text: string) => string> {
   const [, fullName, prefix, instance] = /^(([^@]*)(?:@(.*))?)\.service$/.exec(unit) ?? [];
   const machine = (await readHostText(files, '/etc/machine-id'))?.trim();
-  // With a mounted root, this process's hostname may not be the host's.
+  // If the host's file system is mounted below `/`, this process's hostname may differ from the host's.
   const name = files.root === '/' ? hostname() : (await readHostText(files, '/etc/hostname'))?.trim();
   const values: Readonly<Record<string, string | undefined>> = {
     '%': '%',
@@ -218,7 +218,7 @@ export async function lookUpAccount(
   return uid === undefined || gid === undefined ? undefined : { uid, gid };
 }
 
-/** Returns the third and fourth field of the entry with this name or id. */
+/** Returns the ids of the entry with this name or id: the uid and gid in /etc/passwd, or the gid in /etc/group. */
 async function readAccountIds(
   files: HostFiles,
   file: string,

@@ -29,7 +29,7 @@ function convertDocuments<T>(text: string, file: string, convert: (document: Doc
   const lineCounter = new LineCounter();
   // Kubernetes and etcd read YAML 1.1 with merge keys.
   const options = { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false };
-  // An empty stream is an array as well, without documents.
+  // For empty input, `parseAllDocuments` returns an empty array, so that case needs no special handling.
   const documents = [...parseAllDocuments(text, options)];
   const error = documents.flatMap((document) => document.errors)[0];
   if (error !== undefined) {

@@ -79,7 +79,7 @@ export class HttpClient {
     const failure = new AbortController();
     const signal =
       request.signal === undefined ? failure.signal : AbortSignal.any([request.signal, failure.signal]);
-    // The peer is the proxy until it has opened a tunnel or, for plain HTTP, has accepted the connection.
+    // Failures are attributed to the proxy until it has opened a tunnel or, for plain HTTP, has accepted the connection.
     let isPeerProxy = proxy !== undefined;
     const outgoingRequest = this.#createRequest(
       url,
@@ -101,7 +101,7 @@ export class HttpClient {
       throw proxyRefusedError(proxy, url, 407);
     } catch (error) {
       request.signal?.throwIfAborted();
-      // Node's advice to restart it with a flag does not apply, because the system's CAs are already trusted.
+      // Remove Node's advice to use `--use-system-ca` from the message, because the system's CAs are already trusted.
       if (error instanceof Error && error.message.includes('--use-system-ca'))
         error.message = error.message.replace(/;.*/s, '');
       throw isPeerProxy && !(error instanceof HttpError) ? proxyUnreachableError(proxy!, error) : error;
@@ -184,14 +184,16 @@ function sendAndAwaitResponse(
     request.on('error', reject);
     request.once('response', (incoming) => {
       response = incoming;
-      // The caller sees an error when it reads the body, but may not have begun to read yet.
+      // Prevent an unhandled `error` event before the caller starts reading. The caller still gets the error when it
+      // reads the body.
       response.on('error', () => undefined);
       // MinIO closes the connection after a 403 or a 412 without announcing it, which would fail the next request.
       if (response.statusCode! >= 400 && response.statusCode !== 404) request.shouldKeepAlive = false;
       if (!request.writableEnded) response.once('close', () => request.destroy());
       resolve(response);
     });
-    // A server that rejects a large upload resets the connection while the body arrives, and its error is then lost.
+    // Wait for `100 Continue` before sending the body. A server that rejects a large upload in progress resets the
+    // connection, and its error response is then lost.
     if (request.getHeader('expect') === '100-continue') {
       request.once('continue', sendBody);
       onceConnected(request, () => (continueTimer = setTimeout(sendBody, CONTINUE_MS)));

@@ -13,7 +13,7 @@ export interface Proxy {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** These hosts are on this machine or its link, such as a cloud's metadata service, so no proxy can reach them. */
+/** These hosts are loopback or link-local, such as a cloud's metadata service, so no proxy can reach them. */
 const NEVER_PROXIED = ['localhost', '127.0.0.0/8', '::1', '169.254.0.0/16', 'fe80::/10', 'fd00:ec2::/32'];
 
 /**

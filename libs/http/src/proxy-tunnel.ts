@@ -40,7 +40,10 @@ export async function openTunnel(
   throw proxyRefusedError(proxy, target, status);
 }
 
-/** Returns the name that a TLS client asks for. Without it, Node would take the name from the `Host` header. */
+/**
+ * Returns the TLS server name (SNI), which is empty for an IP address. Without it, Node would take the name from the
+ * `Host` header.
+ */
 export function serverName(url: URL): string {
   return isIP(getBareHostname(url)) === 0 ? url.hostname : '';
 }

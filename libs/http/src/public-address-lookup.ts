@@ -52,7 +52,8 @@ export async function resolveAllowedAddresses(
 }
 
 /**
- * The check for a request through a proxy, which resolves the name itself. Many networks with a mandatory proxy
+ * Throws if the name resolves to a private address. This is for requests through a proxy, which resolves the name
+ * itself. Many networks with a mandatory proxy
  * resolve only their internal names, so a name that does not resolve in time is left to the proxy.
  */
 export async function assertPublicIfResolvable(

@@ -12,7 +12,10 @@ export interface CaFile {
   readonly file: string;
 }
 
-/** The contents of each file by its bytes, because parsing a system's bundle takes longer than reading it. */
+/**
+ * Caches the parsed certificates of each file until its bytes change, because parsing a system's CA bundle takes longer
+ * than reading it.
+ */
 const parsedFiles = new Map<string, { readonly bytes: Buffer; readonly certificates: readonly string[] }>();
 let builtInCertificates: ReadonlySet<string> | undefined;
 

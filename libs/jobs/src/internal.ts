@@ -4,7 +4,7 @@
  */
 
 export * from './index.ts';
-// The full key table takes the place of the published subset.
+// Export the full table of Redis key names instead of its published subset.
 export { keys } from './redis/key-names.ts';
 export { recordArrival } from './backup/recently-stored-snapshots.ts';
 export { addUniqueJob } from './queues/unique-jobs.ts';

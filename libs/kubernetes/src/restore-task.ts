@@ -1,7 +1,7 @@
 /* The controller passes a task as JSON to `etcd-kloset restore-job`. Tasks name files, and contain no secret. */
 
 export type RestoreTask = (FillVolumeTask | VerifyClusterTask | ReplacePrefixTask) & {
-  /** Receives one sentence about a successful task. */
+  /** The file to which the Job writes a one-sentence result if the task succeeds. */
   readonly resultFile?: string;
 };
 

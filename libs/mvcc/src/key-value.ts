@@ -83,7 +83,7 @@ export function parseCanonicalKeyValue(
 /**
  * Finds the user key in a row's value, which does not have to be canonical. Parsing stops at the key, which
  * etcd writes first.
- * @returns false if the bytes are not a KeyValue. Otherwise the key is at `[out.keyStart, out.keyEnd)`, which
+ * @returns false if the bytes are not a KeyValue. Otherwise the key is at `[fields.keyStart, fields.keyEnd)`, which
  * is empty if the row has none.
  */
 export function findUserKey(

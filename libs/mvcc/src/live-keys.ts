@@ -25,7 +25,7 @@ export class LiveKeys {
   #high: Uint32Array;
   #main: Float64Array;
   #sub: Uint32Array;
-  /** Group << 2 | TAKEN | TOMBSTONE. */
+  /** The packed state of each slot: `(group << 2) | OCCUPIED | TOMBSTONE`. 0 is a free slot. */
   #state: Uint32Array;
   #count = 0;
 

@@ -96,7 +96,8 @@ function isSubscribed(
 ): boolean {
   if (severity === 'info') return false;
   if (events?.includes('problem.opened') === true) return true;
-  // A program that receives events may not know this type, so it has to ask for it.
+  // A CloudEvents receiver may not know the type `problem.opened`, so it gets incidents only if it subscribes to that
+  // type explicitly.
   if (format === 'cloudevents') return false;
   if (events === undefined) return format !== 'pagerduty' || severity !== 'warning';
   return [problem, ...consequences].some(({ code }) =>

@@ -4,9 +4,10 @@ import { type ChannelSettings } from './channel-settings.ts';
 import { selectChannelProblems, type Situation } from './compare-incidents.ts';
 
 /**
- * What a heartbeat reports of the clusters that it covers.
+ * Builds the success or failure ping for the clusters that a heartbeat channel covers.
  *
- * @returns undefined while their health is unknown. The monitor raises its alarm if that lasts.
+ * @returns undefined while their health is unknown. No ping is sent then, so the external monitor alerts if the health
+ *   stays unknown.
  */
 export function describeHeartbeat(
   situation: Situation,

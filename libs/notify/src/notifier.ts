@@ -32,7 +32,7 @@ const ROUND_MS = 10_000;
 const FIRST_RETRY_MS = 5000;
 const MAX_RETRY_MS = 5 * 60_000;
 const HEARTBEAT_EVERY_MS = 60_000;
-/** More incidents of one kind in a round are combined into one message for people. */
+/** If a round has more than this many incidents of one kind, Slack, Teams and e-mail channels get one combined message. */
 const MAX_SEPARATE_MESSAGES = 3;
 
 export class Notifier {
@@ -58,7 +58,8 @@ export class Notifier {
     let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list };
     const runSerially = createLimiter(1);
     const saveState = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
-      // The clock makes the revision exceed that of a copy which could not be loaded.
+      // The state revision is at least the current time, so that it also exceeds the revision of any saved state that
+      // could not be loaded.
       const revision = isChanged ? Math.max(state.revision + 1, Date.parse(list.time)) : state.revision;
       state = { list, revision, channels: channelStates };
       return runSerially(() => this.#store.save(state));
@@ -154,7 +155,10 @@ function findChannelState({ channels }: NotifierState, name: string): ChannelSta
   return Object.hasOwn(channels, name) ? channels[name]! : { told: [] };
 }
 
-/** The parts of a list that cannot be derived again from the evidence. */
+/**
+ * Serializes the id, start and end of each problem. These parts must be saved when they change, because they cannot be
+ * recomputed.
+ */
 function computeFingerprint(list: ProblemList | undefined): string {
   return JSON.stringify(list?.problems.map(({ id, since, endedAt }) => [id, since, endedAt]) ?? []);
 }
@@ -167,7 +171,10 @@ function planRetry(error: unknown, before: ChannelState['retry'], now: number): 
   return { failures, at: new Date(now + waitMs).toISOString() };
 }
 
-/** Groups the changes into messages. Programs get one message for each incident, and different recovery commands are never combined. */
+/**
+ * Groups the changes into messages. PagerDuty and CloudEvents channels get one message for each incident, and different
+ * recovery commands are never combined.
+ */
 function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
   if (format === 'pagerduty' || format === 'cloudevents') return changes.map((change) => [change]);
   const groups = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>

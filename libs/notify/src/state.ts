@@ -13,7 +13,7 @@ export interface NotifierStateStore {
 export interface NotifierState {
   /** Increases whenever a problem opens or closes, or a message is delivered. Of two copies, the one with the higher revision is newer. */
   readonly revision: number;
-  /** The list of the last round. The next list must be derived from it. */
+  /** The problem list of the last notification round. The next list must be derived from it. */
   readonly list: ProblemList | undefined;
   readonly channels: Readonly<Record<string, ChannelState>>;
 }

@@ -1,7 +1,7 @@
 import { KlosetError, type KlosetErrorOptions } from '@etcd-kloset/errors';
 
 export type PlatformErrorCode =
-  /** No configuration file where one was named. */
+  /** The configuration file does not exist at the given path. */
   | 'config.not-found'
   | 'config.unreadable'
   /** The configuration is invalid. `problems` lists each error with its position. */
@@ -28,7 +28,7 @@ export type PlatformErrorCode =
   | 'cluster.unknown'
   /** A cluster of this name already exists. */
   | 'cluster.exists'
-  /** It was changed since it was read. */
+  /** The cluster definition has changed since the caller read it. */
   | 'cluster.conflict'
   /** The cluster is defined in the configuration file, so the API cannot change it. */
   | 'cluster.in-configuration'
@@ -86,7 +86,7 @@ export class PlatformError extends KlosetError<PlatformErrorCode> {
 export const WIDER_KEY_NEEDED =
   'Give the services a writer key for all clusters. Create one with `etcd-kloset keys writer` without --cluster.';
 
-/** The wrong file altogether can have an error on every line. */
+/** Limits the output, because an unrelated file that was given by mistake can have an error on every line. */
 const MAX_PROBLEMS_SHOWN = 20;
 
 /** All mistakes in one error, in the order of the file. */

@@ -1,6 +1,9 @@
 type RecoveryCheckName = 'hosts' | 'etcd' | 'api-server' | 'service' | 'leaders' | 'nodes' | 'backups';
 
-/** The result of one check of a recovered cluster. Only `failed` is waited for, and only `failed` can be fatal. */
+/**
+ * The result of one check of a recovered cluster. Only the status `failed` makes `recover` wait and repeat the checks,
+ * and only that status can fail the command.
+ */
 export interface Check<Name extends string = RecoveryCheckName> {
   readonly name: Name;
   readonly status: 'passed' | 'warning' | 'failed' | 'skipped';

@@ -8,13 +8,13 @@ export interface HostReport {
   readonly waitingFor: (subject: string) => void;
 }
 
-/** What code that runs on a host gets. It never includes the store or a key. */
+/** The context passed to code that runs on a host. It never includes the store or a key. */
 export interface HostContext {
   readonly files: HostFiles;
   readonly report: HostReport;
   readonly signal: AbortSignal;
   /** Prompts the operator. Only the local host can, and only in a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** A number that changes for as long as the operator's machine is connected. */
+  /** Returns a number that keeps changing while the operator's machine is connected. */
   readonly readHeartbeat?: () => number;
 }

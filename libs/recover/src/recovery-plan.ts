@@ -85,7 +85,8 @@ export function createRecoveryPlan(
 
 const FORMAT = '1';
 /**
- * A separate format, because releases that know only format 1 would restore the snapshot's last revision
+ * The format of a plan whose revision was chosen with `--revision` or `--time`. It is separate, because releases that
+ * know only format 1 would restore the snapshot's last revision
  * instead.
  */
 const EARLIER_REVISION = '2';

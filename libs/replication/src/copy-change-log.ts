@@ -57,7 +57,10 @@ interface CopiedCluster {
 
 type Place = Parameters<typeof listSegmentsInObject>[0];
 
-/** An object counts from when its upload has finished. */
+/**
+ * The time allowed for an upload when predicting an object's arrival in the target, which dates the object from the end
+ * of its upload.
+ */
 const UPLOAD_MS = 60_000;
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSegment) => size };
 
@@ -137,7 +140,8 @@ export async function copyChangeLog(
       copyObject,
     );
     if (!dryRun) await copyHeaderIndexes(source, target, copyStart.id);
-    // An object that was signed again has a newer twin, which the target has.
+    // A skipped object is no loss if it was signed again with the new key, because the target has that newer object
+    // with the same segments.
     const usableIds = new Set(
       await listMergedSegmentIds(
         source,
@@ -185,7 +189,10 @@ async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number):
   );
 }
 
-/** The announcements are not verified here. A forged one can only keep objects from being copied, which is reported. */
+/**
+ * Reads when each key epoch started. The objects that announce the epochs are not verified here. A forged one can only
+ * keep objects from being copied, which is reported.
+ */
 async function readEpochStarts(store: Store): Promise<{ epoch: number; created: string }[]> {
   const announcedStarts: number[] = [];
   for await (const { name } of store.storage.list(EPOCHS_PREFIX))

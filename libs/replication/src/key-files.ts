@@ -33,7 +33,7 @@ interface CopiedKeyFiles {
  * a marker opens neither store. Nothing is deleted from the target, so a key file that was deleted without a
  * marker still opens it; the caller should report `onlyThere`.
  *
- * @param scope `all` key files, or only those of later `epochs`. These are never removed, so they may be
+ * @param scope `all` key files, or only those of later `epochs`. The key files of later epochs are never removed, so they may be
  * copied in both directions.
  * @throws SnapshotOperationError `copy.other-keys`; StorageError; the signal's reason
  */

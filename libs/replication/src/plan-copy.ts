@@ -129,8 +129,8 @@ async function planCopyFromListing(
 }
 
 /**
- * Rethrows an error unless it concerns only one snapshot, because the next snapshot would fail in the same
- * way.
+ * Returns normally if the error concerns only one snapshot. Any other error is rethrown, because the remaining
+ * snapshots would fail in the same way.
  */
 export function rethrowUnlessSnapshotError(error: unknown): void {
   const isOfSnapshot =

@@ -214,7 +214,7 @@ export async function copyRequiredObjects(
   const { markers } = targetObjects.listing;
   for (const { digest } of replaced) {
     const name = markerName(cluster, 'replaced', digest);
-    // The target's marker names a less complete replacement.
+    // Delete the target's existing marker first, because it refers to a less complete replacement object.
     if (markers.replaced.includes(digest)) await tryDeleteMarker(to, name);
     await copyMarker(from, to, name);
   }

@@ -1,4 +1,7 @@
-/* Decides whether cold storage keeps a restore from starting. Each interface only says how its user retrieves the chunks. */
+/*
+ * Decides whether cold storage keeps a restore from starting. Callers only supply the error that tells their user how
+ * to retrieve the chunks.
+ */
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { listSnapshotChunks, isThawComplete, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 
@@ -8,7 +11,10 @@ export interface ColdStorageVerdict {
   readonly warnings: readonly string[];
 }
 
-/** Retrieved copies that expire soon can still be read, so they cause a warning and no refusal. */
+/**
+ * A restore is blocked while chunks are frozen or thawing. Retrieved chunks that expire soon can still be read, so they
+ * only cause a warning.
+ */
 export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
   const isBlocked = plan.frozen.objects + plan.thawing.objects > 0;
   if (isBlocked || isThawComplete(plan)) return { isBlocked, warnings: [] };

@@ -73,7 +73,7 @@ export async function planRestore(
   const isReplayed = state.verify !== undefined;
   if (isDownload && isReplayed) requireNoMismatch(verification, summary.revision);
   const baseState = await readAlarmsAndAuthState(state);
-  // Only the keys of a tenant are written into a running etcd.
+  // A tenant's restore writes only keys into a running etcd, so the snapshot's alarms do not apply.
   const alarms = hasOwnUsers && prefix !== undefined ? [] : baseState.alarms;
   return {
     ...point,
@@ -97,7 +97,7 @@ export async function planRestore(
   };
 }
 
-/** A client of the API repeats a request after an unexpected error, so a lost object must be reported as a refusal. */
+/** Reports a lost object as `snapshot.incomplete`, because an API client would retry the request after an unexpected error. */
 function incompleteSnapshotError(id: string, cause: Error): KlosetStoreError {
   return new KlosetStoreError(
     'snapshot.incomplete',

@@ -11,8 +11,8 @@ export interface RevisionBumpChoices extends BumpChoices {
   /** A revision that the cluster has reached, although the store may not know of it. */
   readonly seenRevision?: number | undefined;
   /**
-   * Set if `bumpRevision` comes from a recovery that has begun. The store may already have a backup of the cluster that this recovery
-   * creates, which must not count.
+   * Set if `bumpRevision` comes from a recovery that has begun. The store's highest revision is then ignored, because
+   * the store may already have a backup of the cluster that this recovery creates.
    */
   readonly isBumpFixed?: boolean | undefined;
 }

@@ -26,8 +26,8 @@ export interface BumpChoices {
  * Returns the highest stored revision that a restore of this snapshot must exceed, or 0 without reading the store if the restore does
  * not bump.
  *
- * A member that is restored late must get the same bump as its peers, although they may have been backed up since. Backups of the very
- * cluster that the token and the members describe are therefore ignored.
+ * A member that is restored late must get the same bump as its peers, although they may have been backed up since.
+ * Backups of the new cluster, whose id is computed from the token and the members, are therefore ignored.
  */
 export async function findRevisionToExceed(
   { cluster, summary }: Pick<OpenedSnapshot, 'cluster' | 'summary'>,

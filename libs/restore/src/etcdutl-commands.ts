@@ -21,7 +21,10 @@ interface MemberCommand {
 
 /** Placeholders for a member's name and peer URL. */
 const ANY = { name: 'NAME', url: 'https://HOST:2380' };
-/** Not the folder of a running etcd, because `etcdutl` rejects a folder that is not empty. */
+/**
+ * The data directory in the printed commands. It is not that of a running etcd, because `etcdutl` rejects a folder that
+ * is not empty.
+ */
 const DATA_DIR = '/var/lib/etcd-restored';
 
 /**

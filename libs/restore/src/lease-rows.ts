@@ -42,7 +42,7 @@ export class KeyLeases {
   /** For each key whose lease the snapshot does not have: that lease, and the key as text. */
   readonly #missing = new KeyMap<readonly [lease: bigint, key: string]>();
 
-  /** @param recordedTtls from the change log, in seconds */
+  /** @param recordedTtls the TTL in seconds that the change log recorded for each lease id */
   constructor(snapshotRows: readonly PlainBucketRow[], recordedTtls?: ReadonlyMap<bigint, number>) {
     this.#snapshotRows = snapshotRows;
     this.#recordedTtls = recordedTtls;
@@ -97,7 +97,7 @@ function decodeLeaseId(key: Uint8Array): bigint {
   return BigInt(`0x0${Buffer.from(key).toString('hex')}`);
 }
 
-/** leasepb.Lease: 1 ID, 2 TTL, both varints. */
+/** Encodes the protobuf message leasepb.Lease. Field 1 is the ID and field 2 is the TTL, both as varints. */
 function encodeLeaseValue(lease: bigint, seconds: number): Buffer {
   return Buffer.from([0x08, ...encodeVarint(lease), 0x10, ...encodeVarint(BigInt(seconds))]);
 }

@@ -82,7 +82,7 @@ export async function requireUnambiguousName({
       },
     );
   }
-  // A nearly empty snapshot is never offered first.
+  // If the latest snapshot has less than a tenth of the other's rows, the advice lists the other snapshot first.
   const choices =
     10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
   // An imported file or an unreadable snapshot does not say which etcd it is from.
@@ -235,7 +235,7 @@ export async function deriveSnapshotAtRevision(
   };
 }
 
-/** A little more than an hour of a busy cluster. */
+/** Enough for a little more than an hour of changes in a busy cluster. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 
 /** Compacts the replayed state as etcd had it at that revision. Otherwise a day of changes could exceed etcd's quota. */

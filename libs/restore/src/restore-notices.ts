@@ -49,7 +49,10 @@ export function restorePointNotes({
 /** How many keys a warning lists. */
 const MAX_KEYS_NAMED = 5;
 
-/** Names the keys whose lease got a default TTL. Locks are named first, and Kubernetes events last. */
+/**
+ * Formats a warning that lists the keys whose lease got a default TTL. Kubernetes events come last, so that other keys,
+ * such as locks, are shown.
+ */
 export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
   const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) =>
     keys.map((key) => ({ id, ttlSeconds, key })),

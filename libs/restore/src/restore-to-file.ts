@@ -33,7 +33,8 @@ export interface RestoredTo {
    */
   readonly bumpRevision: number;
   /**
-   * How many leases were recreated because the snapshot lacked them. This happens only for another revision.
+   * How many leases were recreated because the snapshot lacked them. This happens only when the restored revision is
+   * not the snapshot's own.
    */
   readonly leasesMade: number;
   readonly verification: Verification;

@@ -46,7 +46,7 @@ export async function prepareRowsAndLeases(
   signal?: AbortSignal,
 ): Promise<PreparedSnapshot> {
   const { original, keySubset, verify } = snapshot;
-  // Only a state other than the snapshot's own can refer to leases that the snapshot lacks.
+  // A snapshot that is restored as it was backed up has all its leases, so no TTL has to be guessed.
   if (original === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortableSnapshot = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };

@@ -10,10 +10,16 @@ import path from 'node:path';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 import { removeTree } from './symlink-safe-folders.ts';
 
-/** The machine or container, the process id, the process's start, and a random part. */
+/**
+ * Matches the end of a temporary name: a hash of the machine or container, the process id, a hash of the process's
+ * start time, and a random part.
+ */
 const SUFFIX = /([0-9a-f]{6})-(\d+)-([0-9a-f]{4})-[0-9a-f]{6}$/;
 
-/** The processes of other machines, containers and earlier releases cannot be seen. No restore takes this long. */
+/**
+ * Temporary files from other machines, containers and earlier releases count as abandoned at this age, because their
+ * processes cannot be checked. No restore takes this long.
+ */
 const MAX_AGE_MS = 24 * 3_600_000;
 
 /** Returns a unique ending for the name of a temporary file or folder of this process. */
@@ -93,7 +99,7 @@ function identifyMachine(): string {
   return hash('sha256', `${hostname()} ${readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))}`).slice(0, 6);
 }
 
-/** Tells a process from a later one with the same id. Undefined if there is no such process. */
+/** Returns a short hash that distinguishes a process from a later one with the same id. Undefined if there is no such process. */
 function identifyStart(pid: number): string | undefined {
   try {
     process.kill(pid, 0);
@@ -111,7 +117,7 @@ function identifyStart(pid: number): string | undefined {
   return hash('sha256', `${bootId} ${startTime}`).slice(0, 4);
 }
 
-/** Only Linux has /proc. */
+/** Returns an empty string if the read fails, because only Linux has /proc. */
 function readOrEmpty(readValue: () => string): string {
   try {
     return readValue();

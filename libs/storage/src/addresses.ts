@@ -20,8 +20,8 @@ export function hasDotSegment(text: string): boolean {
 
 /** Removes the password, query and fragment from an address, so that it is safe to print. */
 export function redactUrl(url: string): string {
-  // Remove the password first, because it may contain a `?`. Assuming that it ends at the last `@` can only
-  // hide too much.
+  // Remove the password first, because it may contain a `?`. The password is assumed to end at the last `@`, which may
+  // hide too much but never reveals part of it.
   const urlWithoutPassword = url.replace(
     /^([a-z][a-z0-9+.-]*:\/*)(.*)@/is,
     (_match, scheme: string, user: string) => {

@@ -57,7 +57,10 @@ export function recogniseOtherToolAddress(address: string): ForeignAddress | und
   }
 }
 
-/** Addresses without a scheme are folders, except these. A name such as `2026-01-31T10:00` stays a folder. */
+/**
+ * Recognises an address that has no scheme but is not a local folder: scp notation, a mistyped URL or a Windows share.
+ * A name such as `2026-01-31T10:00` stays a folder.
+ */
 function recogniseNonFolder(address: string): ForeignAddress | undefined {
   const isScp = /^[^/:]+@[^/]*:/.test(address) || /^(\[|\d+\.\d+\.\d+\.\d+:|[^/:]+:[/~])/.test(address);
   if (isScp && SCP.test(address)) return describeScp(address);

@@ -48,7 +48,7 @@ export async function pollUntil(
   }
 }
 
-/** The console imports this library, so it cannot use Node's `timers/promises`. */
+/** The web console imports this library, so it cannot use Node's `timers/promises`. */
 async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
   const pauseEnd = Promise.withResolvers<undefined>();
   const timer = setTimeout(() => pauseEnd.resolve(undefined), ms);

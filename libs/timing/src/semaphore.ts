@@ -1,4 +1,4 @@
-/** Returns what was acquired. A second call does nothing. */
+/** Gives the acquired capacity back to the semaphore. A second call does nothing. */
 export type Release = () => void;
 
 export interface AcquireOptions {

@@ -13,7 +13,7 @@ import { createTokenCipher, type Tokens } from './encrypted-tokens.ts';
 /** The session of a signed-in browser. */
 export interface Session {
   readonly principal: Principal;
-  /** In milliseconds. */
+  /** When the session expires, in milliseconds since 1970. */
   readonly endsAt: number;
 }
 

@@ -19,7 +19,7 @@ import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { ClusterBackupQueue } from './cluster-backup-queue.ts';
 import { describeJob } from './job-view.ts';
 
-/** What a request became. */
+/** The backup to which a request was assigned. */
 export interface Dispatched {
   readonly backup: string;
   readonly store: string;

@@ -96,7 +96,10 @@ export class BackupsService {
     );
   }
 
-  /** The confirmation goes through the store, because a job in Redis is not trusted. @throws StorageError */
+  /**
+   * Confirms that the name now refers to a different etcd cluster. The confirmation is written to the store, because
+   * workers do not trust job data in Redis. @throws StorageError
+   */
   async #confirmNewCluster({ name, store }: RegisteredCluster): Promise<void> {
     const openedStore = await this.boot.stores.open(store, 'backup');
     await this.storeIndex.scanCluster(store, name);
@@ -136,7 +139,7 @@ export class BackupsService {
   }
 }
 
-/** More chunks than fit into the staging area. */
+/** The limit for listing a backup's chunk jobs. It exceeds the number of chunks that fit into the staging area. */
 const MAX_CHUNKS = 1000;
 
 /** Requests the cancellation of a backup. @throws ApiError `job.finished` */

@@ -64,7 +64,8 @@ export class ClusterBackupQueue {
         if (mergedJobData !== undefined && (await this.#updateUnlessTaken(job, mergedJobData)))
           return job.data.backup;
       }
-      // A schedule adds no labels, so it adds at most one backup beyond the limit.
+      // Scheduled requests are exempt from the limit. They have no labels and can join a waiting backup, so they exceed
+      // it by at most one.
       if (unfinishedJobs.length >= MAX_UNFINISHED_BACKUPS && !isUnlabelledScheduledRequest(request))
         throw tooManyBackupsError(request);
       await this.#append(request, delayMs, unfinishedJobs.at(-1));
@@ -198,7 +199,7 @@ function wasStarted(job: QueuedJob): boolean {
   return typeof job.processedOn === 'number';
 }
 
-/** Lets the first backup of a line start: at once if others wait behind it, and otherwise after its jitter. */
+/** Lets the first queued backup of a cluster start: at once if others wait behind it, and otherwise after its jitter. */
 async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<void> {
   if (wasStarted(job)) return;
   const { notBefore } = job.data;
@@ -213,7 +214,8 @@ async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<
 
 /** The job's data with the request's labels and requester, or undefined if one snapshot cannot hold both sets of labels. */
 function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
-  // Any snapshot serves as a base, but retention does not keep an extra base snapshot as long as another one.
+  // Retention expires a snapshot sooner if it is labelled as an extra base snapshot. Any snapshot can serve as a base,
+  // so those labels are dropped when merging with a regular backup.
   const isMixed = isExtraBase(job) !== isExtraBase(request);
   const [jobLabels, requestLabels] = [job, request].map((each) =>
     isMixed && isExtraBase(each) ? undefined : each.labels,

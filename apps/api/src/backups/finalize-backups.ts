@@ -118,7 +118,10 @@ async function finalizeMissedBackups(
   await orRedisError(redis.client.set(mark, now));
 }
 
-/** Longer than a finished job can be found by a reconciliation. */
+/**
+ * How long Redis remembers that a backup was counted in the metrics. It exceeds `LOOK_BACK_MS`, so no backup is counted
+ * twice.
+ */
 const COUNTED_MS = 8 * 24 * 3600 * 1000;
 
 interface FinalizeContext {

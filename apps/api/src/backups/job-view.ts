@@ -187,7 +187,10 @@ function toProofFields(
   return { proof: 'unproven', proofReason: `The store ${store} does not have the snapshot.` };
 }
 
-/** What the store says if it contradicts a `proven` result, otherwise undefined. */
+/**
+ * For a job that reports `proven`: returns `missing` if the store lacks the snapshot, or the stored proof if it
+ * differs. Otherwise returns undefined.
+ */
 function findContradictingProof(
   storeIndex: StoreIndexService,
   { store, cluster, result }: JobView,

@@ -107,8 +107,8 @@ export class ClusterAccessService {
   }
 
   /**
-   * Reloads the labels that `maySee` uses for a cluster. Events need this, because each is filtered only
-   * once.
+   * Reloads the labels that `maySee` uses for a cluster. The event stream needs current labels, because it decides only
+   * once whether a caller may see an event.
    *
    * @throws JobsError `redis.unreachable`
    */

@@ -253,7 +253,7 @@ function requireVisibleLabels({ clusters, ...principal }: Principal, { labels = 
   );
 }
 
-/** Clients and proxies treat these names as path segments, however they are encoded. */
+/** Rejects `.` and `..`, which clients and proxies resolve as relative path segments, however they are encoded. */
 function requireUrlSafeName(name: string): void {
   if (name !== '.' && name !== '..') return;
   throw invalidDefinitionError('name', 'cannot be "." or "..", because these cannot appear in a URL path');

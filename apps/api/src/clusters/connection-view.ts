@@ -1,7 +1,10 @@
 import { hasRole, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { type ClusterView } from '../contract/routes/clusters.ts';
 
-/** A cluster's endpoint limit, and which credentials and attachments it has stored. No stored value is included. */
+/**
+ * Describes the endpoints that a cluster may use, and which credentials and attachments it has stored. No stored value
+ * is included.
+ */
 export function describeConnection(
   { allowedEndpoints, storedSecrets, credentialsTag }: RegisteredCluster,
   principal: Principal,

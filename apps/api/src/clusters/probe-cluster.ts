@@ -6,7 +6,7 @@ type Connection = Parameters<typeof probeCluster>[0];
 type Diagnosis = NonNullable<ProbeView['diagnosis']>;
 type Failure = NonNullable<ProbeView['error']>;
 
-/** A user is waiting for the answer. */
+/** The probe's timeout is short, because a user is waiting for the response. */
 const TIMEOUT_MS = 20_000;
 
 /**

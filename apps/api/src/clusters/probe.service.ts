@@ -29,7 +29,7 @@ export class ProbeService {
   /** Tests the connection to a registered cluster. */
   async probe(caller: Principal, clusterName: string): Promise<ProbeView> {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
-    // The store is asked, not Redis, because the definition decides where the password is sent.
+    // The definition is read from the store instead of the Redis cache, because it decides where the password is sent.
     const loadConnection = async () =>
       loadRegisteredConnection(this.boot, await this.clusterAccess.requireFromStore(caller, name));
     return probeAndDiagnose(() =>
@@ -61,7 +61,8 @@ export async function loadRegisteredConnection(
 ): Connection {
   const { credentials } = await registry.readSecrets(cluster);
   const connection = await resolveConnection(cluster, config.secrets.folder, { credentials });
-  // A backup does not start without them. Those of the configuration file exist only on the snapshot worker.
+  // Check the attachments too, because a backup does not start without them. Attachments that the configuration file
+  // names exist only on the snapshot worker.
   await resolveAttachments(cluster, config.secrets.folder);
   return connection;
 }

@@ -54,7 +54,7 @@ export function hasFinishedSinceLastScan(
   return target?.scannedAt === undefined || finishedOn > target.scannedAt.getTime() - CLOCKS_APART_MS;
 }
 
-/** A job also completes if the source snapshot no longer exists. */
+/** Whether a completed job made the copy. A job also completes, without copying, if the source snapshot no longer exists. */
 function isCopied({ returnvalue }: Pick<Job, 'returnvalue'>): boolean {
   return copyResultSchema.safeParse(returnvalue).data?.outcome === 'copied';
 }

@@ -51,7 +51,7 @@ export function reconcileCopies(
         signal.throwIfAborted();
         const { from, to } = replication;
         const queue = queues.copies.get(to)!;
-        // The store is back, so its copies need not wait for their back-off.
+        // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
         if (isBack.includes(from) || isBack.includes(to)) await queue.promoteJobs();
         const { lagAfter } = config.replication;
         const reconciliation = await queueMissingCopies(

@@ -77,7 +77,7 @@ export function openEventFeed(
         if (item.is === 'event') lastSeenId = item.streamed.id;
       }
       for await (const item of liveEvents.events()) {
-        // After a loss of data, new ids can be lower than the old ones.
+        // After Redis has lost its data, new ids can be lower than the old ones.
         if (item.is === 'gap') lastSeenId = STREAM_START;
         if (item.is === 'gap' || compareStreamIds(item.streamed.id, lastSeenId) > 0) yield item;
       }

@@ -99,7 +99,7 @@ interface EventQuery {
 /** These events can change a cluster's labels, and so who may see it. */
 const CHANGES: readonly EventType[] = ['cluster.registered', 'cluster.changed'];
 
-/** This event contains the names of etcd keys. */
+/** Only administrators receive this event, because it contains the names of etcd keys. */
 const FOR_ADMINISTRATORS: EventType = 'values.read';
 
 /**

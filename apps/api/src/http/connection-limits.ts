@@ -21,7 +21,7 @@ export function applyConnectionLimits(server: Server, stop: Pick<Stop, 'asked' |
   server.keepAliveTimeout = KEEP_ALIVE_MS;
   server.maxHeadersCount = 100;
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => answerMalformedHttp(error, socket));
-  // Node would reject a missing Host header without a body. `requireSoundRequest` sends a problem response
+  // Node would reject a missing Host header without a body. `rejectMalformedRequest` sends a problem response
   // instead.
   Object.assign(server, { requireHostHeader: false });
   // Ignore any expectation other than `100-continue`, as RFC 9110, 10.1.1 allows.

@@ -6,7 +6,8 @@ export function listDrilledStores({ stores, workers }: Pick<Configuration, 'stor
   const ownerKeyStores = storeConfigs.filter(
     (store) => (store.identityFile ?? store.passphraseFile) !== undefined,
   );
-  // If no store names an owner's key, a deployed drill worker is misconfigured or has a configuration of its own.
+  // If no store has an owner key configured, all stores are considered: a deployed drill worker is then either
+  // misconfigured or has its own configuration.
   return (ownerKeyStores.length > 0 ? ownerKeyStores : storeConfigs).filter(
     ({ name, maintenance }) => !maintenance.paused && workers.drill.stores?.includes(name) !== false,
   );

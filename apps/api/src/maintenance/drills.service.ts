@@ -22,7 +22,8 @@ export class DrillsService {
     const { name, store: homeStore } = await this.clusterAccess.requireCluster(caller, clusterName);
     const store = storeName ?? homeStore;
     const queue = requireQueue(this.queues.drills, store);
-    // A probe can print any value of the cluster, Secrets included.
+    // The output of a drill's probe can contain any etcd value, including Secrets, so only callers who may read all
+    // values see it.
     const showsOutput =
       caller.showSecrets === true &&
       caller.keyPrefixes === undefined &&

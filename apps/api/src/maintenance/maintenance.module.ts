@@ -8,7 +8,7 @@ import { RetentionController } from './retention.controller.ts';
 import { RetentionService } from './retention.service.ts';
 import { DrillsService } from './drills.service.ts';
 
-/** Retention, pruning, checks and drills. The store keeper and the drill worker do the work. */
+/** Retention, pruning, checks and drills. The maintenance worker and the drill worker do the work. */
 @Module({
   imports: [ClusterAccessModule, SnapshotsModule, StoreIndexModule],
   controllers: [RetentionController, MaintenanceController],

@@ -8,7 +8,8 @@ interface DrillState {
 }
 
 /**
- * The samples of `kloset_drill_overdue`, which shows the clusters that wait for the drill worker. It is no verdict: the problem
+ * The samples of `kloset_drill_overdue`, which shows the clusters that wait for the drill worker. The gauge does not
+ * judge health: the problem
  * `drill.overdue` opens only when the worker has had time for the drill. Clusters in stores that are exempt from drills have no sample.
  *
  * @param clusters those that have a snapshot

@@ -241,7 +241,8 @@ function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly
 }
 
 /**
- * The start of the last day, formatted like an id, followed by that day's ids. If the day has more snapshots
+ * Returns a cutoff (24 hours before the newest snapshot, formatted like an id), followed by the snapshot ids after it.
+ * If that period has more snapshots
  * than the index holds, the list starts at the oldest indexed one.
  */
 function listRecentIds(indexedCluster: ClusterSnapshots): string[] {

@@ -6,7 +6,7 @@ import staticGzip from 'express-static-gzip';
 import { ApiError } from '../api-error.ts';
 import { createSecurityHeadersMiddleware } from '../http/middleware.ts';
 
-/** Where `tools/build-services.ts` puts it, beside the service. */
+/** Where `tools/build-services.ts` puts the built console, next to the service. */
 const CONSOLE_FOLDER = path.join(import.meta.dirname, 'console');
 
 /** File names that contain a content hash, and so can be cached forever. */

@@ -35,14 +35,17 @@ import { SnapshotSearches } from './snapshot-searches.ts';
 
 /** A store that hangs must not block a request or a round of the monitor. */
 export const STORE_TIMEOUT_MS = 5000;
-/** The drill worker takes one cluster of a store at a time. */
+/** The grace period before a drill is overdue, because the drill worker tests only one cluster of a store at a time. */
 const DRILL_DELAY_MS = 6 * 3_600_000;
 /** How soon an acknowledgement from another replica or from the command line takes effect. */
 const ACKNOWLEDGEMENTS_MS = 5000;
 /** The problems that only a measurement of the store finds. */
 const MEASURED: readonly ProblemCode[] = ['backup.incomplete', 'change-log.unusable', 'change-log.mismatch'];
 
-/** Gathers the evidence about one cluster from the store index and from Redis. It decides nothing. */
+/**
+ * Gathers the evidence about one cluster from the store index and from Redis. It only collects facts, and does not
+ * judge whether they are problems.
+ */
 @Injectable()
 export class ClusterEvidenceService {
   @Inject(BOOT) private readonly boot!: Boot;
@@ -56,7 +59,7 @@ export class ClusterEvidenceService {
   readonly #acknowledged = new LRUCache<string, { tokens: readonly string[]; readAt: number }>({
     max: 10_000,
   });
-  /** Finding the longest interval of a schedule takes milliseconds. */
+  /** Cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
   readonly #hostFiles = new SnapshotSearches(searchHostFiles);
   readonly #dataLosses = new SnapshotSearches(searchDataLoss);
@@ -111,7 +114,8 @@ export class ClusterEvidenceService {
           ({ acknowledgement, code, clusters }) =>
             acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
         ) === true);
-    // A backup of a deleted BackupTarget can end after its successor was registered, and Redis can lose the record.
+    // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
+    // finish after the new target was registered, and Redis can lose the record.
     const otherTargetSnapshot = [newestSnapshot, restorableSnapshot].find(
       (view) => view && haveDifferentTargets(view.labels, cluster.labels),
     );
@@ -166,7 +170,7 @@ export class ClusterEvidenceService {
       hostFilesProblem: hostFiles?.problem,
       undecided: [
         ...(hostFiles === undefined ? (['host-files.missing'] as const) : []),
-        // Redis has only the last deletions.
+        // Redis keeps only the most recent mass deletions, so the absence of one does not resolve its problem.
         'etcd.mass-deletion',
         ...(state?.measures === undefined ? MEASURED : []),
         ...(runs === undefined ? (['drill.overdue'] as const) : []),
@@ -193,7 +197,10 @@ export class ClusterEvidenceService {
     this.#acknowledged.set(cluster.name, { tokens, readAt: performance.now() });
   }
 
-  /** Asks the store only while a problem waits for its acknowledgement. @returns undefined if the store has never answered */
+  /**
+   * Returns the tokens of the acknowledged problems. It reads the store only while a problem is still unacknowledged.
+   * @returns undefined if the store has never answered
+   */
   async #readAcknowledged(
     cluster: RegisteredCluster,
     newTokens: readonly string[],

@@ -15,7 +15,7 @@ const FIRST_SEEN = 'first-seen';
 const CONTINUOUS_SINCE = 'followed-since';
 const INHERITED = 'inherited-snapshots';
 
-/** Times that are not recorded yet are `now`. */
+/** Reads the cluster's record from Redis. A time that is not recorded yet defaults to `now`. */
 export async function readClusterRecord(
   { client, prefix }: RedisHandle,
   name: string,
@@ -45,7 +45,10 @@ export async function recordRegistration(
   await unwrapReplies(batch.exec());
 }
 
-/** Records the times that are missing, such as those of the clusters in the configuration file. */
+/**
+ * Records when each cluster was first seen and when its continuous backup was enabled, unless Redis already has these
+ * times. Clusters from the configuration file, for example, get them here.
+ */
 export async function recordFirstSightings(
   { client, prefix }: RedisHandle,
   clusters: readonly RegisteredCluster[],

@@ -45,7 +45,7 @@ const IN_REDIS: readonly ProblemCode[] = [
   'thaw.failed',
 ];
 
-/** Probes the stores and the services. It decides nothing. */
+/** Probes the stores and the services. It only collects facts, and does not judge whether they are problems. */
 @Injectable()
 export class InstallationEvidenceService {
   @Inject(BOOT) private readonly boot!: Boot;
@@ -167,7 +167,7 @@ export class InstallationEvidenceService {
     const failures = await findRetriedFailures(redis, backupQueues);
     const drill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
     const unservedQueues = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
-    // Workers that start together with the API find jobs that are long overdue.
+    // Shortly after startup, long-waiting jobs are not reported, because the workers may have only just started too.
     const awaitsWorkers = unservedQueues.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
     return {
       awaitsWorkers,

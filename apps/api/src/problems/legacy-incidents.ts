@@ -9,9 +9,9 @@ const NEVER_RESOLVED =
   /^(cluster\.(gap|mass-deletion)|store\.endangered|snapshot\.found|request\.|thaw\.|webhook\.)/;
 
 /**
- * That release kept a hash for each channel, whose fields are `EVENT-TYPE/STORE/CLUSTER`.
+ * Imports the open alerts of release 0.2, which kept a Redis hash for each channel. Its fields are `EVENT-TYPE/STORE/CLUSTER`.
  *
- * @returns false if there are such alerts, and the list is not complete enough yet to compare them with
+ * @returns false if there are such alerts, but the problem list is still too incomplete to match them
  */
 export async function adoptLegacyIncidents(
   { client, prefix }: RedisHandle,

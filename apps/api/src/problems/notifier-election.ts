@@ -59,7 +59,7 @@ export class NotifierElection {
       await this.#electInStore();
       return { redisError: toJobFailure(redisError) };
     } finally {
-      // A replica that does not notify still shows when the open problems began.
+      // A replica that is not the leader also loads the stored state once, so that it can show when the open problems began.
       if (!this.#hasStarted && !this.#isLeader) await this.#state.adoptFromStore();
       this.#hasStarted = true;
     }

@@ -1,4 +1,7 @@
-/* Emits the events about the RPO and about continuous backup from the problem list. They include the consequences of an outage. */
+/*
+ * Emits the events about the RPO and about continuous backup from the problem list. They are emitted even if an outage
+ * caused the problem.
+ */
 import { type ClusterEvidence, type Problem, type ProblemList } from '@etcd-kloset/catalog';
 import { emitOnce, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 
@@ -30,7 +33,7 @@ export async function emitProblemEvents(
   }
 }
 
-/** @returns the phase that has been reported now */
+/** @returns the RPO state (`due` or `overdue`) to remember as reported, or undefined if there is none */
 async function emitRpoEvent(
   redis: RedisHandle,
   { name, store, policy: { rpoMs }, backups }: ClusterEvidence,
@@ -69,7 +72,7 @@ async function emitRpoEvent(
   return phase;
 }
 
-/** @returns the start of the lag that has been reported now */
+/** @returns the start time of the lag to remember as reported, or undefined if there is none */
 async function emitLagEvent(
   redis: RedisHandle,
   { name, store, follower, undecided }: ClusterEvidence,

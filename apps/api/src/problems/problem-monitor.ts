@@ -91,7 +91,10 @@ export class ProblemMonitor {
   }
 }
 
-/** Reports that Redis is unavailable while the API waits for it at startup. The clusters are not known yet, so every channel is told. */
+/**
+ * Reports that Redis is unavailable while the API waits for it at startup. The clusters are not known yet, so every
+ * channel is notified.
+ */
 export function reportWaitForRedis(boot: Boot): Background {
   return ProblemMonitor.of(boot).run({
     derive(redis, previous) {

@@ -127,7 +127,10 @@ export class ProblemsService extends BackgroundService {
     return { clusters, list: listProblems({ ...installation, clusters }, { now, previous, settleMs }) };
   }
 
-  /** Another program may have made a backup since the last scan, so a cluster is scanned before it is called late. @returns whether any was */
+  /**
+   * Another program may have made a backup since the last scan, so a cluster is rescanned before a new RPO problem is
+   * reported for it. @returns whether any cluster was rescanned
+   */
   async #rescanLateClusters(
     { problems }: ProblemList,
     previous: ProblemList | undefined,
@@ -146,7 +149,10 @@ export class ProblemsService extends BackgroundService {
     return newRpoProblems.length > 0;
   }
 
-  /** A backup stops waiting for its store after a while. Without this, a daily schedule would catch up only a day later. */
+  /**
+   * Repeats the backups that failed during an outage that has now ended. A backup waits only a limited time for its
+   * store, so without this, a daily schedule would catch up only a day later.
+   */
   async #repeatBackupsLostToOutage({ problems }: ProblemList): Promise<void> {
     const endTimes = new Map(
       problems.flatMap(({ id, endedAt }) => (endedAt === undefined ? [] : [[id, endedAt] as const])),

@@ -10,7 +10,10 @@ interface Report {
 const HOUR_MS = 3_600_000;
 /** A component that stops reporting may have died in the middle of its work, so its last report stays for long. */
 const REPORT_MS = 7 * 24 * HOUR_MS;
-/** Any client of the queue can cause refusals for made-up names. */
+/**
+ * Limits the stored reports, because any client of the request queue can create one by requesting a backup of a
+ * nonexistent cluster.
+ */
 const MAX_REPORTS = 1000;
 const FROM_EVENT = 'event ';
 

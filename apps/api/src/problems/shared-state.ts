@@ -47,7 +47,8 @@ export class SharedState implements NotifierStateStore {
     this.wasShared = true;
     const [key, text] = [keys.notifierState(prefix), JSON.stringify(state)];
     try {
-      // A copy that Redis loses during a round stays missing, so that the next round notices the loss.
+      // `XX` only overwrites an existing key. If Redis lost the state during this round, the key stays missing and the
+      // next round detects the loss.
       await (this.isInRedis ? client.set(key, text, 'XX') : client.set(key, text));
       this.isInRedis = true;
     } catch (error) {
@@ -80,7 +81,7 @@ export class SharedState implements NotifierStateStore {
     if (!isState(storedState)) return;
     this.#storedRevision = storedState.revision;
     this.wasShared = true;
-    // With equal revisions, the other copies have the newer list.
+    // If the revisions are equal, keep the state from memory or Redis, whose problem list is newer than the store's.
     if (storedState.revision > (this.#state?.revision ?? -1)) this.#state = storedState;
   }
 
@@ -114,7 +115,10 @@ export class SharedState implements NotifierStateStore {
   }
 }
 
-/** The folder in the first store that the replicas share. Without channels there is none, because nothing could be repeated or lost. */
+/**
+ * The folder in the first store that the replicas share. Returns undefined if no notification channel is configured,
+ * because no notification could then be repeated or lost.
+ */
 export async function openSharedFolder({ config, stores }: NotifierBoot): Promise<Cluster | undefined> {
   const [name] = stores.names;
   if (name === undefined || config.webhooks.length === 0) return undefined;

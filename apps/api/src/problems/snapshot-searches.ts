@@ -34,7 +34,7 @@ export class SnapshotSearches<Result extends { readonly latest: string }> {
     try {
       this.#results.set(key, await this.#search(await openCluster(), latest, this.#results.get(key)));
     } catch (error) {
-      // The store index reports a store or a record that cannot be read.
+      // An unreadable store or record is ignored here, because the store index already reports it.
       if (!isKlosetError(error)) throw error;
     } finally {
       this.#runningSearches.delete(key);

@@ -6,7 +6,7 @@ import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 export const REDIS = Symbol('REDIS');
 
 const PING_INTERVAL_MS = 1000;
-/** Fewer missed pings can also be caused by a slow disk. */
+/** Redis counts as unavailable after this many missed pings. A slow disk alone can cause one or two. */
 const MAX_MISSED_PINGS = 3;
 
 /** Pings Redis in the background, so that requests fail at once while it is unavailable instead of waiting for a timeout. */

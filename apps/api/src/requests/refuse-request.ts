@@ -13,9 +13,9 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type Job } from 'bullmq';
 
-/** Stands in an event for the cluster of a request that names none. */
+/** The placeholder cluster name in the event about a request that names no valid cluster. */
 const NO_CLUSTER = '(none)';
-/** Less than the time for which Redis remembers that an event was emitted. */
+/** How far back failed requests are reported. Redis remembers emitted events for longer, so no refusal is emitted twice. */
 const LOOK_BACK_MS = 24 * 3_600_000;
 
 /** Records a refusal and emits `request.refused`. The job's data can be anything, because other programs add these jobs. */
@@ -27,7 +27,7 @@ export async function refuseRequest(
   const jobData = Object(job.data) as { readonly request?: unknown; readonly cluster?: unknown };
   const request = uuid.safeParse(jobData.request).data ?? uuid.safeParse(job.id).data ?? deriveUuid(job.id!);
   const cluster = clusterName.safeParse(jobData.cluster).data ?? NO_CLUSTER;
-  // A job can fail after its request became a backup. That backup has its own last event.
+  // A job can fail after its request became a backup. No refusal is emitted then, because the backup reports its own result.
   if ((await readRequestState(redis, request))?.state === 'accepted') return;
   await writeRequestState(redis, { state: 'refused', request, cluster, at: new Date().toISOString(), error });
   await emitOnce(redis, 'request.refused', { request, cluster, error, job: job.id!.slice(0, 200) });

@@ -42,7 +42,7 @@ async function processRequest(
   job: RequestsJob,
 ): Promise<Outcome> {
   const request = job.data;
-  // Only an older API version queues scheduled jobs here. Current schedules are handled by `keepTime`.
+  // Only an older API version queues scheduled jobs here. Current schedules are handled by `runScheduler`.
   const dueTime = getLegacyDueTime(job);
   const cluster = await boot.registry.get(request.cluster);
   const queue = cluster === undefined ? undefined : queues.backups.get(cluster.store);

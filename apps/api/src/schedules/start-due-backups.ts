@@ -160,7 +160,10 @@ export async function resetSchedule(redis: RedisHandle, name: string): Promise<v
   await saveScheduleState(redis, name, { times: NONE });
 }
 
-/** @param scheduleState `since`: earlier due times are handled, or belong to another schedule */
+/**
+ * @param scheduleState due times before its `since` need no backup, because they were already handled or belong to a
+ * previous schedule
+ */
 async function saveScheduleState(
   redis: RedisHandle,
   name: string,

@@ -5,7 +5,10 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import type { FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { SnapshotFinderService, type SnapshotScope } from './snapshot-finder.service.ts';
 
-/** Decides who may restore a snapshot. A cluster is often restored after its registration was lost with it. */
+/**
+ * Decides who may restore a snapshot. It also handles unregistered clusters, because a disaster often destroys a
+ * cluster's registration too.
+ */
 @Injectable()
 export class RestoreAccessService {
   @Inject(BOOT) private readonly boot!: Boot;

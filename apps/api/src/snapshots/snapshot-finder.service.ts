@@ -119,7 +119,10 @@ function findInIndex(
   return foundSnapshot;
 }
 
-/** Ids sort by time; but a store that has both, and has another one as its latest, knows of a wrong clock. */
+/**
+ * Compares the latest snapshots of two stores. If one store has both, its choice of the latest wins, because that
+ * accounts for clock errors. Otherwise the higher id wins, because ids sort by time.
+ */
 function isNewer(
   { id }: FoundSnapshot,
   indexedCluster: ClusterSnapshots,

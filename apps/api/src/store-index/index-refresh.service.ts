@@ -145,7 +145,10 @@ export async function findUnscannedStores(
   return listUnscanned();
 }
 
-/** The cluster's own store, if it is among the unscanned ones. Other stores cannot answer for it. */
+/**
+ * The cluster's own store, if it is among the unscanned ones. Other stores are no substitute, because they may lack its
+ * newest snapshots.
+ */
 export async function findUnscannedHomeStore(
   clusterAccess: { listAll(): Promise<readonly { readonly name: string; readonly store: string }[]> },
   cluster: string | undefined,

@@ -24,7 +24,10 @@ export function getOrderingFields(view: SnapshotView): DatedSnapshot | undefined
 
 const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
 
-/** The facts of a snapshot that problems are derived from. A view that was too large to keep has only its public ones. */
+/**
+ * The facts of a snapshot that problems are derived from. If they were too large to keep in memory, only the fields of
+ * the view itself are returned.
+ */
 export function getSnapshotEvidence(view: SnapshotView): SnapshotEvidence {
   const { id, time, proof, insteadOf, alarms = [], endedKeys } = view;
   const facts = endedKeys === true ? undefined : evidence.get(view);

@@ -3,7 +3,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 
-/** A list of clusters reads the same store's results once for each cluster. */
+/** Results are cached briefly, because listing clusters reads the same store's results once per cluster. */
 const CACHE_MS = 5000;
 
 /** The latest results of prunes, checks, drills, continuous backups and failed backups, which workers record in Redis. */

@@ -198,7 +198,10 @@ export interface Newest {
   readonly revoked?: readonly string[];
   /** What the catalog found at the last measurement, unless a newer snapshot has made that obsolete. */
   readonly findings?: CatalogFindings | undefined;
-  /** A newer snapshot does not show that the follower runs again. */
+  /**
+   * Unlike `findings`, this is kept after a newer snapshot, because a snapshot does not show that the follower is
+   * running again.
+   */
   readonly silentFollower?: CatalogFindings['silentFollower'];
 }
 
@@ -261,7 +264,7 @@ export function findNewestImport(
   );
 }
 
-/** @param incomplete ids of those that cannot be restored */
+/** @param incomplete the ids of the snapshots to skip, because they cannot be restored */
 export function findNewestVerified(
   { newest, latest, older, lastVerified }: ClusterSnapshots,
   incomplete: ReadonlySet<string> | undefined,

@@ -96,8 +96,8 @@ function parseCachedSummary(text: string | null): CachedSummary {
 }
 
 /**
- * The first word versions the digest. Changing it invalidates the summaries of versions that checked less in
- * each record.
+ * The constant first element acts as a version. Changing it invalidates the summaries cached by earlier releases, which
+ * validated records less strictly.
  */
 function digestCoveredIds(ids: readonly string[]): string {
   return hash('sha256', ['names of clusters', ...ids].join(), 'base64url');

@@ -21,7 +21,7 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import { loadRegisteredConnection } from '../clusters/probe.service.ts';
 import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 
-/** The destination is often broken, and its members then hang. */
+/** The timeout is short, because the cluster to be restored is often broken, and calls to its members then hang. */
 const CALL_TIMEOUT_MS = 3000;
 const UNKNOWN: LiveAuthState = { status: 'unknown' };
 

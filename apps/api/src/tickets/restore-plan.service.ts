@@ -96,7 +96,10 @@ export class RestorePlanService {
     }
   }
 
-  /** The catalog's advice is a `recover` command, which would replace the etcd of a host and not the one that is being planned. */
+  /**
+   * Returns a data-loss error with advice for API users, or undefined for any other error. The original advice is a
+   * `recover` command, which would replace a host's etcd instead of this restore's destination.
+   */
   async #explainDataLoss(
     error: unknown,
     scope: { readonly cluster: string; readonly store: string },

@@ -6,7 +6,7 @@ import { RestorePlanService } from './restore-plan.service.ts';
 import { TicketsController } from './tickets.controller.ts';
 import { TicketsService } from './tickets.service.ts';
 
-/** Restores that run elsewhere without a key: their plans, and the tickets with which they download. */
+/** Restore plans and download tickets, for restores that run outside the API and have no key. */
 @Module({
   imports: [ClusterAccessModule, SnapshotsModule],
   controllers: [TicketsController],

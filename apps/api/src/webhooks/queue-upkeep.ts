@@ -34,7 +34,10 @@ export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Pr
 }
 
 const HOUR_MS = 3_600_000;
-/** Another replica may have a newer configuration, or an older one. */
+/**
+ * How long the queue of an unconfigured webhook is kept, because a replica with a newer or older configuration may
+ * still use it.
+ */
 const FORGOTTEN_AFTER_MS = 24 * HOUR_MS;
 
 /** Removes the queue of a webhook, with its dead letters, when no replica has had it in its configuration for a day. */

@@ -262,7 +262,10 @@ export function forwardToWebhooks(
   );
 }
 
-/** People get problems from the notifier, and other events only if their channel lists them. */
+/**
+ * Whether to forward the event to this webhook. Channels for people (any format but `cloudevents`) receive problems
+ * from the notifier instead. Except for PagerDuty, they also receive the other events that they list.
+ */
 function wantsEvent({ format, events }: WebhookConfig, event: CloudEvent): boolean {
   if (format === 'cloudevents') return isForWebhook(events, event);
   return format !== 'pagerduty' && events?.includes(event.type) === true && !isReportedAsProblem(event);

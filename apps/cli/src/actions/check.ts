@@ -147,8 +147,8 @@ function requireCompatibleOptions({ options }: CheckInvocation): void {
 }
 
 /**
- * Says whether the problems prevent a restore. An object that survives as an older version or a copy does
- * not.
+ * Says whether the problems prevent a restore. A damaged object does not prevent one while an older version or a copy
+ * of it survives.
  */
 function describeImpact({ problems }: CheckResult): string {
   const isLost = problems.some(

@@ -81,7 +81,7 @@ function buildThawRequest(
     },
     document: { from: storage.url },
     subject: 'the copy',
-    // A snapshot with missing chunks fails by itself, and the others are still copied.
+    // Missing chunks fail only the snapshot that needs them. The other snapshots are still copied.
     inParts: true,
   };
 }

@@ -24,7 +24,7 @@ import {
  */
 const RETRY_TIMEOUT_MS = 30_000;
 
-/** An early first segment shows `status`, and the hosts that stand by, that the follower works. */
+/** The first segment is stored early, so that the `status` command and standby hosts can see that the follower is running. */
 const FIRST_INTERVAL_MS = 10_000;
 
 export const follow: Action<typeof followOptions> = async (invocation) => {

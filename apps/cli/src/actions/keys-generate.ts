@@ -12,7 +12,7 @@ export const generateOwnerKey: Action<typeof keysGenerateOptions> = async ({ opt
   try {
     await writePublicFile(publicFile, `${identity.recipient}\n`);
   } catch (error) {
-    // A new key beside the recipient of an older one would look like a pair.
+    // Remove the new private key. Otherwise it would seem to belong to an existing `.pub` file of an older key.
     await rm(file);
     throw error;
   }

@@ -51,7 +51,7 @@ export function requireCompatibleOptions({
   }
   if (options.time !== undefined && options.revision !== undefined)
     throw new UsageError('--time and --revision exclude each other.', 'Give one of them.');
-  // An empty variable in a script must not turn into a recovery of this machine.
+  // Reject an empty host list, such as one from an unset shell variable. Otherwise the command would recover the local machine.
   const emptyOption = (['ssh', 'rejoin'] as const).find(
     (name) => isOnCommandLine(name) && options[name].length === 0,
   );

@@ -58,7 +58,10 @@ const REPEATED_OPTIONS = [
   'otherCluster',
 ] as const;
 
-/** An option from the environment is left out, because it still applies in the operator's shell. */
+/**
+ * Returns the options that suggested `recover` commands must repeat. An option from the environment is left out,
+ * because it still applies in the operator's shell.
+ */
 function listRepeatedOptions({ options, sourceOf }: RecoverInvocation): CommandOptions['recover'] {
   const names = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
   return {

@@ -94,7 +94,7 @@ export function nextSteps(
   const isApart = plan.walDir !== undefined && plan.walDir.within === undefined;
   const folders = [plan.dataDir, ...(isApart ? [plan.walDir] : [])];
   const hasOtherMembers = (initialCluster?.size ?? 1) > 1;
-  // The files get the owner of their folder, so only folders of root may need a chown.
+  // The files get the owner of their folder, so only root-owned folders may need a chown.
   const rootOwnedFolders = folders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
   return [
     ...(rootOwnedFolders.length > 0
@@ -206,7 +206,10 @@ export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOpti
   };
 }
 
-/** Returns the bump options of a snapshot file. Unless the command line asks for a bump, only the suggested commands have one. */
+/**
+ * Returns the bump options of a snapshot file. The revision bump is written into the file only if the command line asks
+ * for it. Otherwise it appears only in the suggested etcdutl commands.
+ */
 export function chooseFileBump(invocation: BumpInvocation): BumpOptions & { readonly isInFile: boolean } {
   const { bumpRevision, markCompacted } = pickBumpOptions(invocation);
   if (bumpRevision !== undefined || markCompacted === true)

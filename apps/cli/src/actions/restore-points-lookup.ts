@@ -152,7 +152,7 @@ function findAroundTime(
               continuesBefore ? snapshotBefore!.revision : 0,
             ),
             to: getRevisionRange(snapshotAfter).to,
-            // Without a change log, only the Lease objects of Kubernetes date a revision.
+            // Without a change log, `--time` works only for Kubernetes, whose Lease objects show when a revision was written.
             command: restoreCommand(
               snapshotAfter,
               isKubernetesSnapshot(snapshotAfter) ? ['--time', at.toISOString()] : ['--revision', 'N'],
@@ -206,7 +206,10 @@ function formatRange({ from, to }: RevisionRange): string {
     : `revisions ${formatCount(from)} to ${formatCount(to)}`;
 }
 
-/** The key that lists restore points may be unable to restore, so the command may need a placeholder. */
+/**
+ * A restore needs the owner key. If the user listed the restore points with another key, the command gets the
+ * placeholder `--key-file FILE`.
+ */
 function restoreCommand(
   { id, cluster }: SnapshotSummary,
   words: readonly string[],

@@ -110,7 +110,7 @@ function buildThawRequest(
   };
 }
 
-/** Reads the attached files before anything is written, and refuses to overwrite others. */
+/** Reads the attached files before anything is written, and throws if they conflict with files in the target folder. */
 async function prepareAttachments(
   snapshot: OpenedSnapshot,
   { options, signal }: RestoreInvocation,

@@ -1,4 +1,7 @@
-/* The work of the units that `setup` installs. Every host of a cluster has the same units, and the store shows what is left to do. */
+/*
+ * The tasks of the systemd units that `setup` installs. Every host of a cluster has the same units, which read the
+ * store to see what work is still due.
+ */
 import { type Evidence } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { findNewestSnapshot, isExtraBase, newTimestampedId } from '@etcd-kloset/kloset';
@@ -32,7 +35,7 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
 async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
   const { options, report, signal, runCommand } = invocation;
   const snapshot = await findSnapshotOfThisHour(invocation).catch((error: unknown) => {
-    // The backup reports the cause, and retries for longer.
+    // If the lookup fails, run the backup anyway: it retries for longer, and reports the cause.
     if (isKlosetError(error) && !signal.aborted) return undefined;
     throw error;
   });
@@ -52,7 +55,10 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
   return outcome.exitCode === 0 ? 0 : 1;
 }
 
-/** A recovered cluster has a new id, so the snapshots from before a recovery do not count. Retention does not keep extra base snapshots as long, so they do not count either. */
+/**
+ * A recovered cluster has a new id, so the snapshots from before a recovery do not count. Extra base snapshots do not
+ * count either, because retention expires them sooner than regular snapshots.
+ */
 async function findSnapshotOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
   const clusterId = await readEtcdClusterId(invocation);
   const startMs = Date.now() - (Date.now() % HOUR_MS);

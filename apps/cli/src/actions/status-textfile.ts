@@ -96,7 +96,7 @@ const METRICS: readonly Metric[] = [
   },
 ];
 
-/** In Prometheus' text format. */
+/** Returns the status of the store as metrics in the Prometheus text format. */
 export function formatPrometheusMetrics(
   { clusters, list }: StoreStatus,
   store: string,

@@ -85,7 +85,8 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     report,
   );
   for (const problem of list.problems) {
-    // The remedy of a consequence, such as accepting the snapshot of an empty etcd, would distract from that of its cause.
+    // Skip a warning that another problem caused. Its remedy, such as accepting the snapshot of an empty etcd, would
+    // distract from fixing the root cause.
     if (problem.causedBy !== undefined && !isFailure(problem)) continue;
     const subject = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
     report.warn(`${subject}${problem.cause} ${suggestion ?? formatAdvice(problem)}`);

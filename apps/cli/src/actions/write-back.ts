@@ -128,7 +128,8 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       }
       await requireYes(invocation, preview, 'write-back.not-agreed');
 
-      // A resumed write-back needs no new backup: the keys that it writes are unchanged since the first one.
+      // A resumed write-back needs no new backup: the keys that it writes are unchanged since the backup that the
+      // interrupted run took.
       const backup =
         interruptedBackup?.summary ??
         (await backUpBeforeWriting(snapshot, writeBackIdentity, now.revision, connection, invocation));
@@ -200,8 +201,9 @@ function digestKeySelection(choices: readonly KeyChoice[]): string {
 }
 
 /**
- * Whether a snapshot is the backup taken before the same write-back. It must be verified, because nothing is
- * written otherwise. The source may match by revision alone, because the same revision can later resolve to
+ * Whether a snapshot is the backup taken before the same write-back. Only a verified snapshot counts, because a
+ * write-back writes nothing after an unverified backup. The source may match by revision alone, because the same
+ * revision can later resolve to
  * another snapshot, even to this backup.
  */
 function isBackupOfWriteBack(

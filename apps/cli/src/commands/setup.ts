@@ -62,7 +62,10 @@ export const setupOptions = {
   ...outputOptions,
 } as const;
 
-/** The hosts' thresholds for an alarm and for a takeover assume a segment every minute. */
+/**
+ * Allows at most one minute: the thresholds for alerts and for a takeover by a standby host assume a new change-log
+ * segment every minute.
+ */
 function parseHostInterval(text: string): number {
   const intervalMs = parseInterval(text);
   if (intervalMs > 60_000) throw new Error('is more than 1m');

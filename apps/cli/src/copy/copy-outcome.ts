@@ -16,7 +16,10 @@ export interface CopyOutcome {
   readonly snapshots: readonly SnapshotOutcome[];
   /** How many change-log objects were copied, or would be. */
   readonly followed: number;
-  /** How many change-log objects were left out, because the destination would ignore their rotated key. */
+  /**
+   * How many change-log objects were left out, because they were written with a key that has since been rotated, so the
+   * destination would ignore them.
+   */
   readonly followedIgnored?: number | undefined;
   /** Whether a corrupt object or an error kept a part of the change log from being copied. */
   readonly changeLogIncomplete: boolean;

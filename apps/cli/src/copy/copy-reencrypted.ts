@@ -24,7 +24,7 @@ export interface CopyKeys {
 /**
  * Copies snapshots to a store with different keys, by decrypting and re-encrypting them.
  *
- * @returns only an exit code if chunks must first be retrieved from cold storage
+ * @returns an exit code instead of the outcome if chunks must first be retrieved from cold storage
  */
 export async function copyWithReencryption(
   work: CopyWork,

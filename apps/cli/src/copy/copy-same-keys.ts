@@ -39,7 +39,7 @@ export interface CopyWork {
 /**
  * Copies encrypted objects unchanged to a store with the same keys.
  *
- * @returns only an exit code if chunks must first be retrieved from cold storage
+ * @returns an exit code instead of the outcome if chunks must first be retrieved from cold storage
  */
 export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | ExitCode> {
   const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;

@@ -187,8 +187,9 @@ async function readModificationSecond(storage: Storage, name: string): Promise<n
 }
 
 /**
- * Writes a probe object to one storage and looks for it in the other. Links, mounts, `~` and host aliases
- * mean that URLs cannot reveal this. If writing is not permitted, the stores are assumed to be different.
+ * Writes a probe object to one storage and looks for it in the other. Comparing URLs is not enough, because links,
+ * mounts, `~` and host aliases give one location several URLs. If writing is not permitted, the stores are assumed to
+ * be different.
  */
 async function probeForSharedStorage(first: Storage, second: Storage): Promise<boolean> {
   const name = `same-place-${randomBytes(8).toString('hex')}`;

@@ -36,7 +36,7 @@ export function updateEnvironmentFile(
   return editedText.replace(/[^\n]$/, '$&\n') + addedNames.map(formatLine).join('');
 }
 
-/** A shell reads the result in the same way, so the file can also be sourced. */
+/** Quotes the value in a form that systemd and a shell read identically, so the file can also be sourced. */
 function quoteValue(value: string): string {
   return /^[\w@%+=:,./-]*$/.test(value) ? value : `"${value.replace(/["\\`$]/g, '\\$&')}"`;
 }

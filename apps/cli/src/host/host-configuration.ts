@@ -15,7 +15,7 @@ export const CONFIG_FILES = {
   settings: 'setup.json',
 } as const;
 
-/** The variables that default to a file of the folder, unless that file is missing or empty. */
+/** Environment variables that default to the path of a file in the configuration folder, unless that file is missing or empty. */
 const FILE_VARIABLES = {
   ETCD_KLOSET_WRITER_KEY_FILE: CONFIG_FILES.writerKey,
   ETCD_KLOSET_KEEPER_KEY_FILE: CONFIG_FILES.maintenanceKey,

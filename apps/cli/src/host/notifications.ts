@@ -1,8 +1,9 @@
 /*
- * Notifies the channels without the services.
+ * Sends notifications directly from a host's systemd units, without the etcd-kloset services.
  *
- * The problems that the store shows are the same for all hosts, so the hosts take turns and share one state in the store. A failure of
- * a unit concerns one host, and may be that it cannot reach the store, so each unit reports its failures with a state of its own.
+ * The problems that the store shows are the same for all hosts, so the hosts take turns and share one state in the
+ * store. A unit's failure concerns only one host, and its cause may be an unreachable store, so each unit keeps the
+ * notification state for its own failures in a local file.
  */
 import { rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -102,7 +103,10 @@ function sendNotifications(
   return notifier.notify(round, signal);
 }
 
-/** The local copy keeps a host from repeating itself while the store rejects writes. The higher revision applies. */
+/**
+ * Opens the notification state that the hosts share in the store. A local copy prevents repeated notifications while
+ * the store rejects writes. Of the two, the state with the higher `revision` is used.
+ */
 async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Promise<NotifierStateStore> {
   const localState = openLocalState(invocation, `cluster-${cluster.id}`);
   const storedState = toState(await readMonitoringRecord(cluster, 'notified'));
@@ -128,7 +132,10 @@ async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Pr
   };
 }
 
-/** A full disk or a damaged file may repeat a notification, but never prevents one. */
+/**
+ * Read and write errors are only logged, so a full disk or a damaged state file may cause a duplicate notification, but
+ * never prevents one.
+ */
 function openLocalState({ environment, report }: UnitInvocation, name: string): NotifierStateStore {
   const folder = environment['STATE_DIRECTORY'];
   if (folder === undefined)

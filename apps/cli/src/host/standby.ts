@@ -1,7 +1,8 @@
 /*
  * Runs continuous backup on one host of a cluster, while the others stand by.
  *
- * The change log itself shows whether a follower is alive, because each segment names the time of the next. A host that takes over
+ * The change log itself shows whether a follower is alive, because each segment records when the next one is due. A
+ * host that takes over
  * stores a claim, and the newest claim applies. Two followers at once are safe, so no decision depends on exact clocks.
  */
 import { findFollowerLiveness } from '@etcd-kloset/catalog';
@@ -89,7 +90,8 @@ async function waitForTakeover(invocation: UnitInvocation, host: string): Promis
     activeHost = evidence.claim?.host;
     takeoverMs = Math.min(findTakeoverTime(evidence, Date.now()), Date.now() + RECENT_MS);
     if (Date.now() < takeoverMs) return false;
-    // The claim of a host that cannot reach etcd would only delay the others.
+    // Check that etcd is reachable before storing a claim. A claim by a host that cannot reach etcd would only delay
+    // the other hosts.
     await readEtcdClusterId(invocation);
     await writeMonitoringRecord(cluster, 'follower', { host, atMs: Date.now() });
     return (await readClaim(cluster))?.host === host;
@@ -109,7 +111,8 @@ async function readEvidence(cluster: Cluster): Promise<FollowerEvidence> {
   const liveness = findFollowerLiveness(segments);
   return {
     claim,
-    // A follower that was stopped names no time. It is usually being restarted.
+    // A follower that was stopped records no due time for the next segment. It is usually being restarted, so allow it
+    // the startup time.
     segmentDueMs: liveness && (liveness.nextRecordBy?.getTime() ?? +liveness.upToDateAt + START_MS),
   };
 }
@@ -119,7 +122,10 @@ async function readClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
   return typeof host === 'string' && typeof atMs === 'number' ? { host, atMs } : undefined;
 }
 
-/** While etcd or the store is unavailable, a host keeps its role. Each cause is logged once. */
+/**
+ * While etcd or the store is unavailable, the probe returns false, so a host stays the follower or stays on standby.
+ * Each cause is logged once.
+ */
 function tolerateOutages({ report }: UnitInvocation, probe: () => Promise<boolean>): () => Promise<boolean> {
   let lastCode: string | undefined;
   return () =>

@@ -8,7 +8,10 @@ import { withStore } from '../store/with-store.ts';
 
 export type UnitInvocation = Invocation<typeof runUnitOptions>;
 
-/** The next attempt is never far away, and a round of monitoring must end before that of the next host. */
+/**
+ * Storage errors are retried only briefly, because the unit soon tries again, and one host's monitoring round must end
+ * before the next host's round.
+ */
 const RETRY_TIMEOUT_MS = 20_000;
 
 /** Opens the cluster's part of the store. */

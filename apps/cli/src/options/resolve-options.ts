@@ -93,7 +93,7 @@ function missingOptionError(name: string, option: Option<unknown>): UsageError {
   );
 }
 
-/** Returns the flags of all commands that take no value. */
+/** Returns every flag that takes no value, across all commands. */
 export function listBooleanFlags(commands: readonly { readonly options: Options }[]): ReadonlySet<string> {
   const flags = new Set(['--version']);
   for (const { options } of commands) {

@@ -13,7 +13,7 @@ export function parsePositiveDuration(text: string): number {
   return durationMs;
 }
 
-/** Parses a positive duration that fits a timer. */
+/** Parses a positive duration that does not exceed the limit of `setTimeout`, about 24 days. */
 export function parseTimeout(text: string): number {
   const timeoutMs = parseDuration(text);
   if (timeoutMs < 1 || timeoutMs > 2_147_483_647) throw new Error('is not a duration between 1ms and 24d');

@@ -73,7 +73,10 @@ export function renderCliReference(outputs: JsonOutputs): string {
   ].join('\n\n');
 }
 
-/** Returns each option of a help group in the form that most commands use. A command lists its own variant itself. */
+/**
+ * Returns each option of a help group in the form that most commands use. A command whose variant differs shows it in
+ * its own option table.
+ */
 function findSharedOptions(): ReadonlyMap<string, Option<unknown>> {
   const groupedOptions = shownCommands
     .flatMap(({ options }) => Object.entries(options))

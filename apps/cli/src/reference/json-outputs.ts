@@ -158,7 +158,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
       if (jsonPath !== undefined) taggedNodes.push([jsonPath, node]);
     }
   }
-  // A document is added before its parts.
+  // Shorter JSON paths come first, so that the shape of a document is added before those of its nested parts.
   for (const [jsonPath, node] of taggedNodes.sort(([a], [b]) => a.length - b.length))
     addTypeToShape(findShapeAtPath(streamedShape, jsonPath), node, getReturnType(node));
   for (const [marker, extraFields] of [

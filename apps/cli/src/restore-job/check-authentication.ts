@@ -16,7 +16,8 @@ import { CliError } from '../cli-error.ts';
 const OTHER_CREDENTIALS = 'in into.tls and into.auth of a new RestoreRun.';
 
 /**
- * Compares the downloaded database with the live cluster and with the credentials that will verify it. The Job runs next to etcd,
+ * Compares the authentication state in the downloaded database with that of the live cluster, and with the credentials
+ * that will verify the restored cluster. The Job runs next to etcd,
  * so this also protects a destination that the API cannot reach. An etcd that is down is no reason to stop.
  *
  * @throws CliError `restore-job.no-access`, `restore-job.other-users`
@@ -31,7 +32,8 @@ export async function checkAuthentication(
     await readLiveAuthState(connection),
   ];
   const error = 'error' in liveAuthState ? liveAuthState.error : undefined;
-  // The certificates stay the same in the restored cluster, whereas its users may differ.
+  // A certificate error would recur after the restore, so it fails now. A rejected user does not, because the restored
+  // cluster may have different users.
   if (error !== undefined && !isRejectedUser(error) && isConnectionSettingsError(error)) {
     throw new CliError('restore-job.no-access', error.message, {
       advice: `Give credentials that this etcd accepts ${OTHER_CREDENTIALS}`,

@@ -10,7 +10,7 @@ import { type JobContext, toConnection } from './job-context.ts';
 export async function fillVolume(task: FillVolumeTask, context: JobContext): Promise<string> {
   const { report, signal } = context;
   const createdFolder = await mkdir(task.dataDir, { recursive: true, mode: 0o700 });
-  // A second attempt of the Job would find these folders, and could not tell them from the volume's own.
+  // Set the modes of the new folders now: a retry of the Job could not tell them from folders that the volume already had.
   if (task.shareFiles && createdFolder !== undefined) await shareWithGroup(createdFolder);
   const plan = await planFileRestore({ ...task, signal });
   const file = await downloadWithTicket(task.source, context);

@@ -47,7 +47,7 @@ function createHeartbeat(url: string): HostChannel[] {
   );
 }
 
-/** The hosts have one cluster, so labels select nothing. */
+/** Drops each channel's label selector, because the hosts back up only one cluster. */
 function toHostChannels(config: Parameters<typeof listChannelSettings>[0]): HostChannel[] {
   return listChannelSettings(config).map(
     ({ name, format, events, allowPrivate, timeout, email, source, readSecrets }) => ({

@@ -28,7 +28,7 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
     if (settings === undefined)
       return [{ name: 'hosts', status: 'failed', detail: `${name} has not been set up`, remedy: RUN_SETUP }];
     const warnings: (SetupCheck | false)[] = [
-      // A package manager upgrades the program of a package.
+      // A program that was installed from an OS package is not checked, because the package manager upgrades it.
       program.path === settings.program &&
         program.state !== 'current' && {
           name: 'program',
@@ -103,7 +103,7 @@ async function checkHealth({ name, run }: Host, program: string): Promise<SetupC
   return { name: 'health', status: ok ? 'warning' : 'failed', detail: `${name}: ${problems}` };
 }
 
-/** @throws the error, unless it is one of ours */
+/** @throws the error, unless it is a KlosetError */
 export function toFailedCheck(name: SetupCheck['name'], error: unknown): SetupCheck {
   if (!isKlosetError(error)) throw error;
   return { name, status: 'failed', detail: error.message, remedy: error.advice };

@@ -51,7 +51,7 @@ export function findHostPolicy({ address, protection }: Plan): S3Policy | undefi
   return buildS3Policy(address, { locks: protection.lock !== undefined, deletes: mayHostsPrune(protection) });
 }
 
-/** One statement on each line. */
+/** Formats the S3 policy as JSON, with one statement on each line. */
 export function formatPolicy({ Version, Statement }: S3Policy): string {
   const statements = Statement.map((statement) => `  ${JSON.stringify(statement)}`).join(',\n');
   return `{"Version":"${Version}","Statement":[\n${statements}\n]}`;

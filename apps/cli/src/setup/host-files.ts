@@ -72,7 +72,10 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
   };
 }
 
-/** Keeps the installed key if it is what would be issued now. After a rotation, for example, it is not. */
+/**
+ * Returns the installed key if it equals the new credential apart from its issue time. Otherwise, as after a key
+ * rotation, returns the new one.
+ */
 function keepOrEncodeKey(installed: string | undefined, credential: Credential): string {
   if (installed === undefined) return encodeCredential(credential);
   try {

@@ -9,7 +9,7 @@ import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-h
 import { installProgram, removeProgram } from './installed-program.ts';
 import { listTasks, listUnitNames, serviceName, getStateFolderName, UNIT_FOLDER, UNITS } from './units.ts';
 
-/** systemd keeps the folders of a temporary user in `private`, and links to them. */
+/** systemd keeps the folders of a `DynamicUser` unit in `private`, and links to them. */
 const UNIT_DATA_FOLDERS = ['/var/cache', '/var/cache/private', '/var/lib', '/var/lib/private'];
 
 export type SetupOperations = ReturnType<typeof createSetupOperations>;
@@ -38,7 +38,7 @@ export function createSetupOperations(context: HostContext) {
     inspectMember: ({ selector }: { selector: string | undefined }) => inspectMember(context, selector),
     install: (files: HostFiles) => install(context, files),
     remove: () => remove(context),
-    /** For a service of a timer, this waits until it has finished. */
+    /** For a oneshot service, which a timer normally starts, this waits until the service has finished. */
     startUnit: (unit: string) => startUnit(context, unit),
     async enableUnits(units: readonly string[]): Promise<void> {
       await runSystemctl(context, ['enable', '--now', ...units]);
@@ -59,10 +59,10 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
   for (const [name, text] of Object.entries(units))
     await replaceFile(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
   await runSystemctl(context, ['daemon-reload']);
-  // A failure with the previous configuration says nothing about this one.
+  // Clear the units' failed state, because it stems from the previous configuration.
   for (const unit of Object.keys(units))
     if ((await readUnitState(context, unit)).hasFailed) await runSystemctl(context, ['reset-failed', unit]);
-  // A running follower loads code on demand, so it must not outlive the files of its version.
+  // A running follower loads code on demand, so it must be restarted once the program files have been replaced.
   const followers = [`${UNITS.follow}@*.service`, serviceName('follow')];
   if (serviceName('follow') in units) await runSystemctl(context, ['try-restart', ...followers]);
 }
@@ -110,7 +110,7 @@ async function startUnit(context: HostContext, unit: string): Promise<void> {
 
 async function readUnitState(context: HostContext, name: string): Promise<UnitState> {
   const output = await runSystemctl(context, ['show', '--property=UnitFileState,ActiveState,SubState', name]);
-  // A follower that keeps failing spends its time waiting for the next restart.
+  // A crash-looping follower is mostly in the `auto-restart` state, so that state counts as failed.
   const isRestarting = /^SubState=auto-restart/m.test(output);
   return {
     name,

@@ -33,7 +33,10 @@ export interface Host extends Installation {
 
 type UnreachableHosts = Parameters<typeof unreachableError>[0];
 
-/** Connects to the hosts, inspects them and runs `work`. Unless they are only checked, all must be reachable, and are locked. */
+/**
+ * Connects to the hosts, inspects them and runs `work`. Except with `--check`, every host must be reachable and is
+ * locked first.
+ */
 export async function withHosts<Result>(
   session: Session,
   work: (hosts: readonly Host[], unreachable: UnreachableHosts) => Promise<Result>,

@@ -72,7 +72,7 @@ async function copyProgram(folder: string): Promise<void> {
       advice: `The program needs ${formatBytes(PROGRAM_BYTES + RESERVED_BYTES)} there, including a reserve for etcd.`,
     });
   }
-  // The target of a link is not ours to change.
+  // If the folder is a symlink, remove the link, so that the files it points to stay untouched.
   if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
   const [lib, draft, oldLib] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [
     string,
@@ -84,7 +84,8 @@ async function copyProgram(folder: string): Promise<void> {
   await writeFile(path.join(draft, 'package.json'), '{ "type": "module" }\n');
   for (const [name, source] of await listOwnProgramFiles())
     await cp(source, path.join(draft, name), { recursive: true, dereference: true });
-  // The units run as temporary users, and the agent's own copy is private.
+  // Make the files world-readable: the units run with `DynamicUser`, and the files were copied from the agent's private
+  // copy of the program.
   for (const entry of await readdir(draft, { recursive: true, withFileTypes: true }))
     await chmod(
       path.join(entry.parentPath, entry.name),
@@ -98,7 +99,7 @@ async function copyProgram(folder: string): Promise<void> {
   await rm(oldLib, { recursive: true, force: true });
 }
 
-/** An archive that the administrator has unpacked stays. */
+/** Removes the installed program, unless the administrator unpacked it from a release archive, which its README.md shows. */
 export async function removeProgram(context: HostContext): Promise<void> {
   const { files } = context;
   if (await existsOnHost(files, `${FOLDER}/README.md`)) return;

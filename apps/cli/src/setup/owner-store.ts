@@ -36,7 +36,7 @@ export interface StoreSurvey {
   readonly newOwners: readonly NewOwner[];
   readonly clusters: readonly string[];
   readonly locks: LockReport | undefined;
-  /** The terms in the address. */
+  /** The Object Lock mode and period that the store's address requests. */
   readonly requestedLock: LockTerms | undefined;
 }
 

@@ -30,7 +30,7 @@ export interface PlannedHost extends Host {
 export interface Plan {
   readonly role: HostRole;
   readonly hosts: readonly PlannedHost[];
-  /** This machine's address of the store, with the terms of the lock. */
+  /** This machine's address of the store, including any Object Lock parameter. */
   readonly address: string;
   readonly survey: StoreSurvey;
   /** Undefined if `--retention-only` applies to all clusters of the store. */
@@ -157,7 +157,10 @@ async function askForStore({ ask }: Session): Promise<string> {
   );
 }
 
-/** The hosts' terms of the lock stay, unless the given address sets others. */
+/**
+ * Keeps the `lock` parameter (Object Lock mode and period) that the hosts already use for this store, unless the given
+ * address has its own.
+ */
 function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
   const address =
     options.store ?? toPortableAddress(findSharedVariable(hosts, 'ETCD_KLOSET_STORE', '--store')!);

@@ -14,7 +14,7 @@ export interface Protection {
   readonly canDelete: boolean | undefined;
   /** Whether the operator has allowed the hosts to delete. */
   readonly isDeleteAllowed: boolean;
-  /** A maintenance key is valid for all clusters of a store. */
+  /** Whether the store also holds other clusters. This matters because a maintenance key is valid for all of them. */
   readonly hasOtherClusters: boolean;
 }
 

@@ -54,7 +54,7 @@ export async function startAndTest(
   const isBackedUp =
     cluster !== undefined &&
     (await runTestStep('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
-  // The first host starts alone, so that the others find its claim.
+  // The first host starts alone, so that it claims the follower role and the other hosts stand by.
   const triggers = listTasks(role)
     .filter((task) => task !== 'status')
     .map(getTriggerName);
@@ -71,7 +71,7 @@ export async function startAndTest(
     );
     await runTestStep('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
   }
-  // Earlier, monitoring would have reported that continuous backup has not begun.
+  // The status timer is enabled last. Otherwise it would report that continuous backup has not begun.
   if (role === 'member')
     await runOnAll(session, hosts, ({ run }) => run.enableUnits([getTriggerName('status')]));
   return [...checks, ...(await runOnAll(session, hosts, (host) => checkUnits(host, role)))];
@@ -177,7 +177,7 @@ function testChangeLog({ signal }: Session, plan: Plan, cluster: Cluster): Promi
   const probeFollower = async (): Promise<Outcome | undefined> => {
     const { clusters, list } = await readStatus(plan, cluster);
     const { follower, revision } = clusters[0]?.changeLog ?? {};
-    // A follower that was stopped names no time for its next segment.
+    // A follower that was stopped records no due time for its next segment.
     const isAlive = follower?.nextRecordBy !== undefined && follower.nextRecordBy > new Date();
     if (!isAlive || list.problems.some(({ code }) => code === 'change-log.lagging')) return undefined;
     return { status: 'passed', detail: `all changes up to revision ${formatCount(revision!)} are stored` };

@@ -36,8 +36,8 @@ export interface StoreAccess {
 }
 
 /**
- * A configured host keeps its credentials unless `--host-credentials` replaces them, so that a later run never puts the operator's own
- * in the place of restricted ones. A new host gets those of a configured one.
+ * A configured host keeps its credentials unless `--host-credentials` replaces them, so that a later run never replaces
+ * restricted credentials with the operator's own. A new host gets the credentials of a configured host.
  *
  * @param address this machine's address of the store
  * @returns the access of each host

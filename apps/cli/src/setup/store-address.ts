@@ -2,7 +2,7 @@
 
 export type AddressParameter = readonly [name: string, value: string];
 
-/** A folder has none, even if its name has a question mark. */
+/** Returns the query parameters of a store URL. A local folder has none, even if its name has a question mark. */
 export function listParameters(address: string): AddressParameter[] {
   const query = /^[a-z0-9]+:\/\/[^?]*\?(.+)$/is.exec(address)?.[1];
   return [...new URLSearchParams(query?.replaceAll('+', '%2B'))];

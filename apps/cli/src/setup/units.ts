@@ -44,7 +44,10 @@ export function serviceName(task: Task): string {
   return `${UNITS[task]}.service`;
 }
 
-/** systemd would take over /var/lib/etcd-backup, where many administrators keep their own snapshots. */
+/**
+ * The folder is not named after the unit, because systemd would then take over /var/lib/etcd-backup, where many
+ * administrators keep their own snapshots.
+ */
 export function getStateFolderName(task: Task): string {
   return `etcd-kloset-${task}`;
 }

@@ -19,7 +19,10 @@ import { type CreatedOwner, createOwner, type NewOwner, notPostQuantumWarning } 
 import { rememberStore } from './store-identity.ts';
 import { warnIfNoConditionalWrites } from './with-storage.ts';
 
-/** An address is first used here, so an unreachable server is more likely a typing mistake than an outage. */
+/**
+ * The timeout is short: when a store is created, its address is used for the first time, so an unreachable server is
+ * more likely a typing mistake than an outage.
+ */
 export const RETRY_TIMEOUT_MS = 5000;
 
 /** Creates a store with new master keys. Call {@link prepareEmptyLocation} first. */

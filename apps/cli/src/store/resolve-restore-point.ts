@@ -17,8 +17,7 @@ interface RestorePointOptions {
 }
 
 /**
- * A snapshot and a revision that can be restored from it. Without a revision, the snapshot's last one is
- * meant.
+ * A snapshot and a revision that can be restored from it. Without a revision, the snapshot's newest revision is used.
  */
 interface ResolvedRestorePoint {
   readonly reference: string;

@@ -150,7 +150,7 @@ export function openKnownStores(environment: Environment): KnownStores {
         // A single write keeps lines of concurrent processes from interleaving.
         await appendFile(file, `${id} ${normalizeLocation(address, environment)}\n`, { mode: 0o600 });
       } catch {
-        // See `add`.
+        // A failure to write the known-stores file must not fail a backup.
       }
     },
   };

@@ -4,9 +4,10 @@ interface RestoreCommand {
 }
 
 /**
- * Returns the words of the restore to run after a retrieval. They name the snapshot by its id, because after hours of
- * waiting `latest` could be a newer snapshot that is still in cold storage. They also have a target, which
- * `--thaw-plan` does not need.
+ * Returns the command-line arguments of the restore to run after a retrieval from cold storage. They name the snapshot
+ * by its id, because after hours of
+ * waiting `latest` could be a newer snapshot that is still in cold storage. If no restore target was given, which
+ * `--thaw-plan` allows, `--output snapshot.db` is added.
  */
 export function buildLaterRestoreWords(
   { words, options }: RestoreCommand,

@@ -16,7 +16,7 @@ import { formatFields, formatTable } from '../output/table.ts';
 
 /** The most keys that are listed. `--json` has all of them. */
 const MAX_LINES = 50;
-/** If there are more, this many keys are listed for each kind of change. */
+/** If the plan has more than `MAX_LINES` keys, this many keys are listed for each kind of change. */
 const FIRST_LINES = 10;
 
 export interface WriteBackContext {

@@ -2,7 +2,7 @@ import { itemsOf } from '@etcd-kloset/client';
 import { queryOptions } from '@tanstack/react-query';
 import { api } from './client.ts';
 
-/** The notification channels. Only an administrator without a cluster limit may list them. */
+/** The notification channels. Only an administrator who is not limited to certain clusters may list them. */
 export const channelsQuery = queryOptions({
   queryKey: ['webhooks'],
   queryFn: () =>

@@ -16,7 +16,10 @@ export const problemsQuery = (cluster?: string) =>
     refetchInterval: 15_000,
   });
 
-/** The problems that the health of a cluster lists, in its order. During an outage, that omits the consequences. */
+/**
+ * Returns the problems that the cluster's health status lists, in the same order. During an outage, the status omits
+ * the problems that the outage causes.
+ */
 export function listClusterProblems({ name, status }: Cluster, problems: readonly Problem[]): Problem[] {
   const codes = new Set([...status.health.problems, ...status.health.warnings].map(({ code }) => code));
   return [...codes].flatMap((code) =>

@@ -95,7 +95,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
         ),
       ),
     onError: showApiErrors,
-    // The request holds a private key.
+    // Do not keep the mutation in the cache, because its request holds a private key.
     gcTime: 0,
   });
   const save = useMutation({

@@ -26,7 +26,7 @@ const FIELDS: readonly (readonly [path: RegExp, field: keyof FormValues, subject
   [/^labels/, 'labels', 'A label'],
 ];
 
-/** The messages in which the API names its own fields or types, in the form's words. */
+/** Replacements for API messages that mention the API's field names or types, so that they use the form's terms instead. */
 const REWORDINGS: readonly (readonly [RegExp, string])[] = [
   [
     /^must be entered again.*/,
@@ -49,7 +49,10 @@ export function toFormErrors(issues: readonly ValidationIssue[]): FormErrors {
   return Object.fromEntries(issues.flatMap(describeIssue).reverse());
 }
 
-/** Returns the errors of a rejected request, unless one of them belongs to no field and needs the API's own words. */
+/**
+ * Returns the errors of a rejected request by form field. Returns undefined if any error belongs to no field, so that
+ * the API's own message is shown.
+ */
 export function findFieldErrors(error: unknown): FormErrors | undefined {
   if (!(error instanceof ApiProblem)) return undefined;
   if (error.problem?.code === 'cluster.exists') return { name: 'Another cluster has this name.' };

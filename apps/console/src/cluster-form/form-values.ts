@@ -76,7 +76,10 @@ function parseEndpoints(text: string): string[] {
 
 const RPO_SECONDS = { min: 60, max: 366 * 86_400 };
 
-/** Checks what the console has to parse, and what the API would report in other units. The API validates the rest. */
+/**
+ * Validates the fields that the console parses itself, and the RPO range, which the API would report in seconds. The
+ * API validates the rest.
+ */
 export function validateForm({ name, endpoints, rpo, interval, labels }: FormValues): FormErrors {
   const isInvalid = (text: string): boolean => text.trim() !== '' && parseDuration(text) === undefined;
   const rpoSeconds = parseDuration(rpo) ?? RPO_SECONDS.min;

@@ -7,7 +7,10 @@ import { formatTimeList } from '../ui/time.ts';
 import { findFieldErrors } from './form-errors.ts';
 import { type FormErrors, type FormValues } from './form-values.ts';
 
-/** Previews the schedule while the user types. A mistake becomes an error of its field. */
+/**
+ * Previews the schedule while the user types. An invalid cron expression or time zone is returned as an error for that
+ * form field.
+ */
 export function useNextRuns(values: FormValues): { readonly text?: string; readonly errors?: FormErrors } {
   const [cron] = useDebouncedValue(values.cron.trim(), 400);
   const [timeZone] = useDebouncedValue(values.timeZone.trim(), 400);

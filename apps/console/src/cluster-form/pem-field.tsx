@@ -13,7 +13,10 @@ interface PemFieldProps {
   readonly onRemove: () => void;
 }
 
-/** Windows saves text as UTF-16 too. A binary file is shown as it is, and the API then says that it is not PEM. */
+/**
+ * Also accepts UTF-16, in which Windows may save text files. A binary file is shown as it is, and the API then says
+ * that it is not PEM.
+ */
 function decodeFile(bytes: Uint8Array): string {
   return decodeText(bytes) ?? new TextDecoder().decode(bytes);
 }

@@ -37,7 +37,8 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const { queryKey, ...options } = problemsQuery(name);
   const problems = useQuery({
     ...options,
-    // The cluster is polled more often while a backup runs, and its problems must keep up.
+    // The cluster is polled more often while a backup runs, so the query key includes its problem codes, which
+    // refetches the problems as soon as they change.
     queryKey: [...queryKey, ...[...health.problems, ...health.warnings].map(({ code }) => code)],
     placeholderData: keepPreviousData,
   });

@@ -11,11 +11,17 @@ type Schemas = components['schemas'];
 
 interface RestorePlanSummaryProps {
   readonly point: ResolvedPoint;
-  /** Its warnings are those of the plan that need no owner key. */
+  /**
+   * The recovery procedures. They include those warnings of the restore plan that the API can determine without the
+   * owner key.
+   */
   readonly recovery: Schemas['Recovery'] | undefined;
   /** Undefined if the user may not decrypt the restore point. */
   readonly plan: UseQueryResult<Schemas['RestorePlan']> | undefined;
-  /** Set if the procedure does not use the restore point. Its warnings still help the user to choose between the procedures. */
+  /**
+   * Set if the procedure does not use the restore point. The restore point's warnings still help the user to choose
+   * between the procedures.
+   */
   readonly ignoredBecause?: string | undefined;
 }
 

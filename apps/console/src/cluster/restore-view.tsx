@@ -90,7 +90,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     staleTime: 'static',
     gcTime: 0,
   });
-  // The drop-downs stay in place while other commands load.
+  // Remember the last response, so that the drop-downs stay visible while the commands for a new selection load.
   const [knownRecovery, setKnown] = useState<Recovery>();
   if (recovery.data !== undefined && recovery.data !== knownRecovery) setKnown(recovery.data);
   const isFromMember = procedure?.name === 'member';

@@ -57,7 +57,10 @@ export function matchesSearch({ name, store, labels }: Cluster, search: string):
     .every((word) => text.includes(word));
 }
 
-/** Groups the problems by kind. It omits consequences, and a problem that only one row of the table shows. */
+/**
+ * Groups the problems by code. It omits problems that another problem caused, and a lone problem of one cluster, which
+ * that cluster's table row already shows.
+ */
 export function groupSharedProblems(problems: readonly Problem[], clusters: readonly Cluster[]): Problem[][] {
   const isOfOneRow = (problem: Problem): boolean =>
     !/^(store|redis|worker|follower)\./.test(problem.code) &&

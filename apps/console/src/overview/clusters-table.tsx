@@ -58,7 +58,7 @@ interface ClusterRowsProps {
   readonly problems: readonly Problem[];
 }
 
-/** One line for a cluster. Its status opens a second row with the causes and remedies. */
+/** One line for a cluster. Clicking its status opens a second row with the causes and remedies. */
 function ClusterRows({ cluster, problems }: ClusterRowsProps) {
   const { name, status } = cluster;
   const { health, followed, running, nextRun } = status;
@@ -145,7 +145,10 @@ const HOUR_COLORS = {
   none: 'var(--mantine-color-default-border)',
 };
 
-/** One bar per hour, oldest first. A path per colour keeps the page small with hundreds of clusters. */
+/**
+ * One bar per hour, oldest first. One SVG path per colour, instead of one element per bar, keeps the page small with
+ * hundreds of clusters.
+ */
 function RecentBackups({ hours = [] }: { readonly hours: Cluster['status']['recentHours'] }) {
   const successfulHours = hours.filter((hour) => hour === 'proven' || hour === 'stored').length;
   const label = `${successfulHours} of the last ${hours.length} hours have a stored snapshot`;

@@ -112,7 +112,7 @@ function BackUp({ name, cluster }: RemedyProps) {
   );
 }
 
-/** After the confirmation, `latest` means the new cluster, so it takes a second click. */
+/** Requires a second click, because after the confirmation `latest` refers to the snapshots of the new cluster. */
 function ConfirmNewCluster({ name }: RemedyProps) {
   const [isConfirming, setConfirming] = useState(false);
   const backUp = useBackUp(name, { newCluster: true });
@@ -174,7 +174,8 @@ function Check({ name, problem }: RemedyProps) {
 
 function ResumeSchedule({ name, cluster }: RemedyProps) {
   const { isPending, mutate } = useSetSchedulePaused(name);
-  // The settings say where a cluster is defined, if it cannot be changed here.
+  // Only a cluster that was added through the API can be resumed here. For other clusters, the Settings tab says where
+  // they are defined.
   if (cluster === undefined || getDefinitionSource(cluster) !== 'api') return undefined;
   return <RemedyButton label="Resume" name={name} action={{ isPending, mutate: () => mutate(false) }} />;
 }

@@ -19,7 +19,7 @@ interface PointPickerProps {
 
 /** Chooses a restore point: the newest stored write, a time, a revision or a snapshot. */
 export function PointPicker(props: PointPickerProps) {
-  // The key discards a half-typed time when the choice changes from outside.
+  // The React `key` remounts the fields, which discards a half-typed time when the choice changes from outside.
   return <PointPickerFields key={JSON.stringify(props.value)} {...props} />;
 }
 

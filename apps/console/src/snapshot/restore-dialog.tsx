@@ -62,7 +62,7 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
     queryKey: ['manifests', cluster, body],
     queryFn: () =>
       bodyOf(api.POST('/v1/clusters/{cluster}/manifests', { params: { path: { cluster } }, body })),
-    // Every request is recorded in the audit log, so it is not repeated.
+    // Never refetch automatically, because every request adds an entry to the audit log.
     staleTime: 'static',
   });
   return (

@@ -52,7 +52,7 @@ export function formatRelativeTime(time: string, now = Date.now()): string {
   return seconds < 0 ? `${formatDuration(-seconds)} ago` : `in ${formatDuration(seconds)}`;
 }
 
-/** Other first words may be names, such as etcd or that of a store, and keep their case. */
+/** Only these first words are capitalized. Any other may be a name, such as etcd or the name of a store, and keeps its case. */
 const SENTENCE_START = /^(?=(the|an?|no|there|this|revision|snapshot) )./;
 
 /** Adds the capital letter and the full stop that messages from the libraries and the operating system often lack. */

@@ -28,7 +28,7 @@ function readClock(): number {
   return lastReading;
 }
 
-/** All components share one timer, because a list shows hundreds of times. */
+/** All components share one timer, because a list can show hundreds of timestamps. */
 function subscribe(onTick: () => void): () => void {
   listeners.add(onTick);
   timer ??= setInterval(() => {

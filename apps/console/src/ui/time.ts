@@ -18,7 +18,7 @@ export function getZoneOffset(time: number): number {
   return usesUtc() ? 0 : -new Date(time).getTimezoneOffset();
 }
 
-/** `UTC`, `UTC+01:00`. */
+/** Formats an offset in minutes as `UTC` or `UTC+01:00`. */
 export function formatZone(offset = getZoneOffset(Date.now())): string {
   if (offset === 0) return 'UTC';
   const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
@@ -71,7 +71,7 @@ export function parseDuration(text: string): number | undefined {
   }
 }
 
-/** The inverse of {@link parseDuration}, in the largest unit that loses nothing. */
+/** The inverse of {@link parseDuration}, in the largest unit that needs no rounding. */
 export function formatExactDuration(seconds: number): string {
   const unit = ['d', 'h', 'm'].find((each) => seconds % UNIT_SECONDS[each]! === 0) ?? 's';
   return `${seconds / UNIT_SECONDS[unit]!}${unit}`;

@@ -49,7 +49,10 @@ export interface KlosetApi {
   ): Promise<Schemas['AcceptedBackup']>;
   /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
   acknowledge(name: string): Promise<void>;
-  /** Accepts the snapshots up to this one. The API queues the request, and then waits briefly for the maintenance worker. */
+  /**
+   * Accepts the snapshots up to this one, so that stopped retention resumes. The API queues the request, and then waits
+   * briefly for the maintenance worker.
+   */
   acceptRetention(name: string, snapshot: string): Promise<Schemas['KeeperOrder']>;
   job(id: string): Promise<JobView>;
   drill(name: string): Promise<void>;

@@ -180,7 +180,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     ...STATEFUL_SET,
     selector: 'component=etcd',
     restore: refuseRestoreIfOwnedBy('k0smotron.io', formatCannotPauseReason('k0smotron')),
-    // A label `app` on the k0smotron Cluster replaces k0smotron's own.
+    // An `app` label on the k0smotron Cluster overrides `app=k0smotron`, so the StatefulSet is also recognized by its name.
     includes: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
     find(set) {

@@ -86,8 +86,8 @@ async function createOrUpdateTarget(
 }
 
 /**
- * Discovery never updates a BackupTarget without its label: a user created that one, or removed the label to
- * manage it.
+ * Discovery never updates a BackupTarget without the `found-by` label: a user either created it, or removed the label
+ * to manage it manually.
  */
 function needsUpdate({ metadata, spec }: BackupTarget, desired: DiscoveredTarget): boolean {
   return (

@@ -6,7 +6,7 @@ const RBAC = 'rbac.authorization.k8s.io';
 
 /**
  * Binds ClusterRoles to the controller in one namespace. RBAC cannot grant a permission in all namespaces except the one with the
- * owner key, so the chart lets the controller do this where an admission policy allows it.
+ * owner key, so the chart lets the controller create its own RoleBindings in the namespaces that an admission policy allows.
  *
  * @returns whether the namespace has any of the bindings now
  */

@@ -18,7 +18,7 @@ const PAGE_SIZE = 500;
 /** An API server answers 429 while it is overloaded, or while it fills the cache for a new kind. */
 const THROTTLED_ATTEMPTS = 4;
 const LONGEST_WAIT_SECONDS = 5;
-/** The pauses in which the API server learns of a new RoleBinding. */
+/** The delays before retrying a denied request, which give a new RoleBinding time to take effect. */
 const BINDING_PAUSES_MS = [200, 500, 2000];
 /**
  * The maximum number of characters to quote from an error response that is not a Kubernetes Status object.
@@ -32,7 +32,7 @@ interface SignedIn {
   until: number;
 }
 
-/** The requests of a {@link KubeClient}, for code that may get a restricted one. */
+/** The request methods of a {@link KubeClient}, for code that also accepts a restricted client. */
 export type KubeRequests = Pick<
   KubeClient,
   'get' | 'find' | 'list' | 'create' | 'replace' | 'patch' | 'removeIfPresent'

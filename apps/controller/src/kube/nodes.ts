@@ -32,7 +32,7 @@ export async function listSelectedNodes(
   );
 }
 
-/** Whether a node is gone or its kubelet has stopped reporting, so that it will not confirm the end of a pod. */
+/** Whether a node is gone or its kubelet has stopped reporting, so that it will not confirm that a pod has terminated. */
 export async function isNodeLost(kube: KubeRequests, name: string): Promise<boolean> {
   const node = await kube.find<Node>(`${NODES}/${encodeURIComponent(name)}`);
   return node === undefined || !isReady(node);

@@ -14,7 +14,8 @@ interface Pausable extends KubeObject {
 }
 
 /**
- * Pauses the HostedCluster, which would otherwise undo the pause of its HostedControlPlane and replace members that are down.
+ * Plans what to pause and stop. This includes the HostedCluster, which would otherwise undo the pause of its
+ * HostedControlPlane and replace members that are down.
  *
  * @param locate returns the connection to the etcd of a HostedControlPlane, or the reason why it has none
  */
@@ -28,7 +29,8 @@ export async function planHyperShiftRestore(
   const controlPlane = await kube.get<Pausable>(controlPlanePath);
   const [clusterNamespace = '', name = ''] =
     controlPlane.metadata.annotations?.['hypershift.openshift.io/cluster']?.split('/') ?? [];
-  // The annotation is the namespace's own claim. HyperShift derives the namespace's name from the HostedCluster, which proves it.
+  // The annotation is set inside the namespace, so it is not trusted. It is checked against the namespace's name, which
+  // HyperShift derives from the HostedCluster.
   if (namespace !== `${clusterNamespace}-${name.replaceAll('.', '-')}`) {
     throw unsupportedFailure(
       `The HostedControlPlane ${controlPlane.metadata.name} does not name the HostedCluster of this namespace, so HyperShift cannot be paused.`,

@@ -3,7 +3,7 @@ import { type KubeObject } from '../kube/kube-object.ts';
 import { buildObjectPath, type Workload } from '../kube/workloads.ts';
 import { type Connection, type Pause, type Scalable } from '../resources/restore-run.ts';
 
-/** What a product needs besides the restore of its etcd. */
+/** What a hosted control plane product, such as Kamaji or HyperShift, needs in addition to the restore of its etcd. */
 export interface ProductSteps {
   readonly pauses: readonly Pause[];
   readonly clients: readonly Scalable[];

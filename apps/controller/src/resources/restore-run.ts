@@ -49,14 +49,14 @@ export interface Scalable {
   readonly replicas: number;
 }
 
-/** A field that tells an operator to leave one of its objects alone. */
+/** A field that tells an operator to stop reconciling one of its objects. */
 export interface Pause {
-  /** For people, such as `HostedCluster clusters/prod`. */
+  /** The object's display name, such as `HostedCluster clusters/prod`. */
   readonly object: string;
   readonly path: string;
   readonly field: readonly string[];
   readonly value: string;
-  /** The value to put back. Undefined removes the field. */
+  /** The original value, which is set again when the pause ends. Undefined removes the field. */
   readonly previous?: string | undefined;
 }
 
@@ -158,7 +158,7 @@ export interface StepRecord {
   readonly message?: string;
   /** Set if the step made the run fail. */
   readonly hasFailed?: boolean | undefined;
-  /** Set if the step ended without its result, and the run went on. */
+  /** Set if the step did not succeed, but the run continued. */
   readonly isWarning?: boolean | undefined;
 }
 
@@ -178,7 +178,7 @@ export interface RestoreStatus {
   readonly strayVolumes?: readonly string[];
   /** The volumes that have no claim at the end. They stay on Retain. */
   readonly releasedVolumes?: readonly string[] | undefined;
-  /** The backup that captures the live users before the volumes are filled. */
+  /** The backup that captures the current etcd users before the restored data is written to the new volumes. */
   readonly usersBackup?: BackupRecord | undefined;
   readonly usersFrom?: TicketRequest['usersFrom'];
   /** The backup from after the clients have stopped. Restoring it reverses the run. */

@@ -5,7 +5,8 @@ import { ADMISSION_POLICY, APPROVED_BY, type RestoreRun } from '../resources/res
 
 /**
  * Whether the API server enforces the admission policy for this run. Without it, users could forge an approval, or write a status
- * that names another namespace's volumes. A forged approval is tried as a dry run, which shows more than reading the policy would.
+ * that names another namespace's volumes. A forged approval is tried as a dry run, which tests that the policy is
+ * enforced, and not only that it exists.
  */
 export async function isAdmissionPolicyEnforced(
   kube: KubeRequests,

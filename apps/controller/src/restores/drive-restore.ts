@@ -47,7 +47,7 @@ export function needsWork(run: RestoreRun): boolean {
   return status?.plan === undefined || findApprover(run) !== undefined;
 }
 
-/** Whether a run cannot be planned or started, as opposed to waiting for its approval or its turn. */
+/** Whether a run cannot be planned or started, as opposed to waiting for its approval or for another run to finish. */
 export function isBlocked(run: RestoreRun): boolean {
   const message = run.status?.message;
   if (isRestoreFinished(run) || !needsWork(run)) return false;

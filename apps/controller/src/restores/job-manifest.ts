@@ -141,8 +141,8 @@ export function buildJob(
 }
 
 /**
- * A volume is created where its first pod runs, so a Job must run where the plan wants the volume. Where that leaves a choice, the
- * Jobs avoid each other instead of the members, which still run.
+ * A volume is created where its first pod runs, so a Job must run where the plan wants the volume. Within that limit,
+ * pod anti-affinity separates the Jobs from each other, and not from the etcd members, which are still running.
  */
 function buildAffinity({ run, plan }: PlanContext, volume: JobDescription['volume']): object {
   const { nodeAffinity, podAntiAffinity } = plan.pod.affinity ?? {};

@@ -122,7 +122,7 @@ export class NamespaceLock {
     }
   }
 
-  /** An active run keeps its turn while its controller is down. */
+  /** An active run blocks the other runs of its namespace, even while its controller is down. */
   async isAnotherRunActive(): Promise<boolean> {
     const { items } = await this.#kube.list<RestoreRun>(
       buildResourcePath('restoreruns', { namespace: this.#namespace }),

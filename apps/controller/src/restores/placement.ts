@@ -97,7 +97,7 @@ export class Placement {
     );
   }
 
-  /** Returns how the new volumes are less spread than those old ones that can still be reached. */
+  /** Returns an explanation if the new volumes span fewer zones or nodes than the old volumes that are still reachable. */
   findLostSpread(oldLocations: readonly Location[], restored: readonly Location[]): string | undefined {
     for (const key of [ZONE, HOSTNAME]) {
       const [oldDomains, restoredDomains] = [oldLocations, restored].map((each) =>
@@ -112,7 +112,7 @@ export class Placement {
     return undefined;
   }
 
-  /** Lists the domain of each volume that can be reached from only one. */
+  /** Lists the topology domain, such as the zone, of each volume that is reachable from exactly one domain. */
   #listFixedDomains(locations: readonly Location[], key: string): string[] {
     return locations.flatMap((location) => {
       const domains = location === undefined ? [] : this.#listReachableDomains(location, key);

@@ -1,5 +1,6 @@
 /*
- * `kubectl describe` prints every field of a status on a line of its own, and a run needs some 300. So the status shows what an
+ * `kubectl describe` prints every field of a status on a line of its own, and a RestoreRun has about 300 fields. So the
+ * status shows what an
  * operator reads. What only the controller needs is compressed into the field `state`, and only while the run is active.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -29,7 +30,7 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
     finalBackup,
     strayVolumes,
   };
-  // A refusal takes the place of the plan, so that one command waits for either and prints it.
+  // A refused run shows its error in `plan.summary`, so that one command can wait for and print either the plan or the refusal.
   const refusal = status.error && { summary: `Refused: ${status.error.message}\n` };
   const failedSteps = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
   const publishedStatus = {

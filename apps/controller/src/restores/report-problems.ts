@@ -35,7 +35,7 @@ export function createProblemReporter(
   };
 }
 
-/** Namespaces take turns, newest run first, so that the runs of one cannot fill the report. */
+/** Orders the problems round-robin by namespace, newest run first, so that one namespace cannot fill the report. */
 export function listRunProblems(
   runs: readonly RestoreRun[],
   management: string | undefined,
@@ -70,7 +70,10 @@ export function listRunProblems(
 
 type Finding = Omit<ReportedProblem, 'subject' | 'cluster'>;
 
-/** An active run is reported ahead of its deadline, so that the problem also opens if the controller dies while etcd is stopped. */
+/**
+ * An active run is reported in advance, with `since` set to just after its step's deadline, so that the problem also
+ * opens if the controller dies while etcd is stopped.
+ */
 function findStuck(run: RestoreRun): Finding | undefined {
   const { metadata, spec, status } = run;
   const addMilliseconds = (time: string, ms: number): string => new Date(Date.parse(time) + ms).toISOString();
@@ -104,7 +107,7 @@ function findFailure(
     prefix,
     tenantControlPlane,
   }: RestoreRun['spec']['into']): unknown[] => [statefulSet, prefix, tenantControlPlane];
-  // A refused run may have misspelled its destination.
+  // A later successful run with any destination supersedes a refused run, which may have misspelled its destination.
   const isSuperseded = runs.some(
     (otherRun) =>
       otherRun.metadata.namespace === metadata.namespace &&

@@ -10,7 +10,10 @@ import { doneResult, type StepResult, waitingResult } from './steps/step.ts';
 type Failure = NonNullable<RestoreStatus['error']>;
 
 const CANCELLED: Failure = { code: 'restore-run.cancelled', message: 'The RestoreRun was deleted.' };
-/** When a run cannot be rolled back any more, only these steps may give up. The others are retried until they succeed. */
+/**
+ * When a run cannot be rolled back any more, only these steps are skipped after they time out. The others are retried
+ * until they succeed.
+ */
 const MAY_GIVE_UP: Partial<Record<RestoreStatus['phase'], readonly StepName[]>> = {
   Running: ['StartClients', 'AwaitClients', 'KeepOldVolumes', 'AwaitBackup'],
   RollingBack: ['KeepNewVolumes', 'DiscardNewVolumes', 'AwaitBackup'],
@@ -80,7 +83,7 @@ export async function advanceRestore(
   };
 }
 
-/** Records the start of a step. Nothing is changed for it until this status is saved. */
+/** Records the start of a step. The step does not run until this status is saved. */
 export function beginStep(status: RestoreStatus, name: StepName, now: Date): RestoreStatus {
   return {
     ...status,

@@ -33,7 +33,8 @@ const ROUTINE_STEPS: readonly string[] = [
 ] satisfies StepName[];
 
 /**
- * Saves a status with its conditions. The events come first, so that none is lost if the controller is killed in between.
+ * Saves a status with its conditions. The Kubernetes Events are created first, so that none is lost if the controller
+ * is killed in between.
  *
  * @throws KubeApiError 409 if the run has changed since it was read
  */

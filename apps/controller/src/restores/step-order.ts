@@ -117,7 +117,7 @@ const VOLUME_STEPS: readonly StepName[] = [
   'PinBackup',
   'AwaitBackup',
 ];
-/** The backups of a shared etcd continue, because its other tenants do. */
+/** The backups of a shared etcd continue, because its other tenants keep running. */
 const TENANT_STEPS: readonly StepName[] = [
   'CheckKeys',
   'ConfirmPlan',
@@ -145,7 +145,8 @@ export function hasStarted({ steps = [] }: RestoreStatus, step: StepName): boole
 export function listSteps(status: RestoreStatus): readonly StepName[] {
   if (status.phase !== 'RollingBack')
     return status.plan!.destination.volumes === undefined ? TENANT_STEPS : VOLUME_STEPS;
-  // The tenant may be in another namespace, where it would start on a mixture. It stays stopped and paused.
+  // The tenant may be in another namespace, where it would start on a mixture of old and restored keys. It stays
+  // stopped and paused.
   if (status.outcome === 'Abandoned' && hasStarted(status, 'WriteKeys')) return ['CancelJobs', 'PutBackKeys'];
   const includeIfStarted = (started: StepName, undo: StepName): StepName[] =>
     hasStarted(status, started) ? [undo] : [];

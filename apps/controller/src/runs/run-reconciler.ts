@@ -26,7 +26,10 @@ import {
  */
 const MAX_RUNS_PER_ROUND = 10;
 
-/** The safety checks of retention also protect the backups from an intruder in the namespace. */
+/**
+ * A namespace needs permission to resume retention, because retention's safety checks also protect the backups from an
+ * intruder in the namespace.
+ */
 const ACCEPTANCE_NOT_ALLOWED = {
   code: 'run.not-allowed',
   message: 'This namespace may not resume retention.',

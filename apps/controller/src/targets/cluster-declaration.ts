@@ -17,7 +17,10 @@ export const DECLARED = { [`${GROUP}/declared-by`]: 'controller' } as const;
  * cluster's address.
  */
 export const DECLARED_IN = `${GROUP}/declared-in`;
-/** The label that holds the UID of the BackupTarget's namespace. A later namespace of that name has another. */
+/**
+ * The label that holds the UID of the BackupTarget's namespace. A namespace that is recreated with the same name has a
+ * different UID.
+ */
 export const NAMESPACE_UID = `${GROUP}/namespace-uid`;
 /**
  * The label that holds the name of the retention policy. A store's `retentionFor` setting selects snapshots

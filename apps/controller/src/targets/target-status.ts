@@ -198,7 +198,8 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
   if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   if (health.status === 'starting')
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
-  // The summary of a healthy cluster has an age, which would change the resource in every round.
+  // The API's summary is not used for a healthy cluster, because it contains the backup's age, which would change the
+  // resource in every round.
   const backup =
     newestProven === undefined ? `${newestSnapshot!.time} was imported` : `${newestProven.time} is verified`;
   // wording: released

@@ -107,7 +107,7 @@ function mergeOptions(file: Configuration, options: Options, added: StoresInput)
   });
   return {
     ...file,
-    // The file's stores are complete. Here only their URLs were repeated for validation.
+    // The file's stores take precedence, because `extraConfiguration` has only their URLs, which were needed for validation.
     stores: { ...extraConfiguration.stores, ...file.stores },
     clusters: { ...file.clusters, ...extraConfiguration.clusters },
     api: { ...file.api, listen: parseListen(options) ?? file.api.listen },

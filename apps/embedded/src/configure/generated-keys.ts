@@ -44,8 +44,8 @@ export interface FormerKey {
 }
 
 /**
- * Finds a generated key that the configured API keys have replaced. Configured keys are exclusive, so a key
- * file must not grant access beside them.
+ * Finds a generated key that the configured API keys have replaced. Once API keys are configured, only those are valid,
+ * so the generated key must no longer grant access.
  */
 export async function findReplacedAdminKey(
   state: StateFolder,

@@ -12,8 +12,8 @@ export interface ReplicateKeysContext {
 }
 
 /**
- * Copies the key files that the target lacks, so that an owner who was added to the source can also open the
- * copies.
+ * Copies the key files that the target lacks, so that an owner who was added to the source can also decrypt the
+ * replicated snapshots.
  *
  * The snapshot's copy is complete without them, so a failure is only logged, and the next copy tries again.
  */

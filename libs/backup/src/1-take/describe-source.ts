@@ -8,7 +8,7 @@ export async function describeSourceCluster(
   { member, status }: RankedMember,
   ranked: readonly RankedMember[],
 ): Promise<SnapshotSummary['etcd']> {
-  // Any other member may be behind, which would look like a rollback.
+  // The Raft index is taken from the leader. Any other member may be behind, which would look like a rollback.
   const leader = ranked.find(
     ({ member: { id }, status: memberStatus }) => memberStatus?.leader === id,
   )?.status;

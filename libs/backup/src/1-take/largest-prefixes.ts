@@ -57,7 +57,10 @@ export function estimateLargestPrefixes(
     .slice(0, LISTED_PREFIXES);
 }
 
-/** A writer key can read the result, so it ends at a Kubernetes resource, or else after the first path component. */
+/**
+ * Anyone with a writer key can read the reported prefix, so it ends after the Kubernetes resource type, or else after
+ * the first path component.
+ */
 function findPrefix(key: string, kubernetesPrefixes: readonly string[]): string {
   const root = kubernetesPrefixes.findLast((prefix) => key.startsWith(prefix));
   if (root === undefined) return /^\/?[\w.-]{1,63}\//.exec(key)?.[0] ?? OTHER_KEYS;

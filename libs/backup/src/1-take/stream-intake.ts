@@ -170,7 +170,7 @@ export class StreamIntake {
     this.#fail(new Error('the intake was aborted'));
     await this.#spool.close();
     while (this.#writing > 0) await this.#waitForChange();
-    // A thread may still read them, but its result is discarded.
+    // A thread may still read the slabs, but its result is discarded.
     this.#returnSlabs();
   }
 

@@ -35,7 +35,10 @@ const MAX_SNAPSHOTS_SEARCHED = 16;
 const CLAIM_EXPIRY_MS = 7 * 24 * 60 * 60 * 1000;
 /** The share of rows that unrelated clusters may have in common by chance, such as example data. */
 const CHANCE_OVERLAP = 0.1;
-/** A cluster that went back to less than this share of its rows has lost its data. A new control plane repeats its first writes. */
+/**
+ * A cluster that went back to less than this share of its rows has lost its data. A few shared rows prove nothing,
+ * because a new control plane makes the same first writes.
+ */
 const MIN_SURVIVING_SHARE = 0.01;
 
 /** The parent of a backup, chosen with knowledge of the etcd cluster id. */
@@ -122,7 +125,7 @@ export async function findLastUnambiguousSnapshotId(
     }
     return undefined;
   };
-  // A file does not show that the running cluster has its data again.
+  // An imported file does not prove that the running cluster has recovered from its data loss, so the name stays ambiguous.
   const isLaterFile = newcomer.etcd.clusterId === undefined && +newcomer.time > Date.parse(previous.time);
   if (isLaterFile && (await findDataLoss(cluster, previous)) !== undefined) return insteadOf;
   const isDescendant =
@@ -130,7 +133,8 @@ export async function findLastUnambiguousSnapshotId(
     (rival && newcomer.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
     (ambiguous === undefined || (await descendsFrom(ambiguous.id, ambiguous)) === false);
   if (rival !== undefined) {
-    // One switch back may be an undone restore, unless the two clusters keep alternating or have no data in common.
+    // A single switch back to the earlier cluster may mean that a restore was undone. It is accepted unless the two
+    // clusters keep alternating or have no data in common.
     const isSwitchBack = isDescendant && insteadOf === undefined;
     if (isSwitchBack && (await hasSwitchedBack(cluster, rival, previous))) return rival.id;
     return ((await descendsFrom(rival.id, rival)) ?? isSwitchBack) ? undefined : rival.id;
@@ -184,7 +188,10 @@ export function compareWithOvertakenBackup(
   return findLastUnambiguousSnapshotId(cluster, { ...newcomer, isRolledBack }, overtakenBackup, { listing });
 }
 
-/** Whether the rival's backup was a switch back too, so that it built on its own earlier snapshot. */
+/**
+ * Whether the other cluster had also used the name before `previous`, so that its latest backup has its own earlier
+ * snapshot as parent.
+ */
 async function hasSwitchedBack(
   cluster: Cluster,
   { parent, etcd }: SnapshotSummary,
@@ -197,8 +204,9 @@ async function hasSwitchedBack(
 }
 
 /**
- * A cluster keeps its claim to the name while its follower runs, even without a new snapshot. The newcomer's backups must also have warned
- * for the whole period. Otherwise a data loss after a week without backups would be accepted by the second backup.
+ * A cluster keeps its claim to the name while its follower runs, even without a new snapshot. The claim expires only if
+ * the new cluster's backups have also warned about the ambiguous name for the whole expiry period. Otherwise a data
+ * loss after a week without backups would be accepted by the second backup.
  */
 async function hasClaimExpired(
   cluster: Cluster,
@@ -225,7 +233,7 @@ async function hasClaimExpired(
  * Returns the snapshot id for `contestedBy`. The cluster that had the name first gets it back with its next backup, although that
  * cluster may be the one that was backed up by mistake.
  *
- * @param previous the last backup, from which a contest is carried on
+ * @param previous the last backup, whose `contestedBy` is inherited until it expires
  */
 export function findContestingSnapshotId(
   { etcd, time }: Pick<Newcomer, 'etcd' | 'time'>,

@@ -97,7 +97,10 @@ function countRowsUpTo(
   return tally;
 }
 
-/** Deletions and placeholders do not count as shared, because unrelated histories can have the same ones. */
+/**
+ * Tombstones and the rows that revision bumps leave do not count as shared, because unrelated histories can have the
+ * same ones.
+ */
 async function findSharedRows(
   cluster: Cluster,
   { id, revision, compactRevision }: SnapshotSummary,
@@ -137,7 +140,7 @@ async function findSharedRows(
   return overlap;
 }
 
-/** Like `compareRows`, but asks the change log after the snapshot if the snapshot itself shares no row. */
+/** Like `compareRows`, but compares with the change log after the snapshot if the snapshot itself shares no row. */
 export async function compareWithSnapshotAndChangeLog(
   cluster: Cluster,
   snapshot: SnapshotSummary,

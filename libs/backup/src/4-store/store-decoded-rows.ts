@@ -45,7 +45,7 @@ export function storeDecodedRows(
   });
 }
 
-/** More than the rows of any chunk. */
+/** An upper bound on the rows in a chunk, used to pack a chunk index and a row index into one number. */
 const ROW_PLACES = 2 ** 20;
 
 /** Encodes the position of a row in the parent's chunks as one number, for use instead of a file offset. */

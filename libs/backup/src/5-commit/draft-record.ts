@@ -250,7 +250,8 @@ async function resolveUnambiguousSnapshot(
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
   { revision, compactRevision, total: rows, sequence }: ScannedContent,
 ): Promise<string | undefined> {
-  // An imported file says nothing about the cluster that the name stands for, if a snapshot of that cluster exists.
+  // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
+  // the name refers to.
   const previousSnapshot = end?.snapshot ?? parent.summary;
   if (
     isAlreadyCompared === true ||

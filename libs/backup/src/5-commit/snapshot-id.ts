@@ -15,7 +15,7 @@ import {
 
 /**
  * Ids order snapshots, so they take their time from the store's clock, which all hosts share. A parent's id may still be ahead of that
- * clock, and the new id is then moved behind it.
+ * clock, and the new id then gets a time just after the parent's.
  */
 export function sortAfterParent(
   hostTime: Date,

@@ -44,7 +44,7 @@ export interface ImportOptions extends Observer, AttachOptions {
   readonly time?: Date | undefined;
   /** Accepts a copied database file, which has no trailing checksum, like `etcdutl --skip-hash-check`. */
   readonly skipHashCheck?: boolean | undefined;
-  /** Declares that the name refers to the file's cluster from now on. */
+  /** Declares that, from now on, the cluster name refers to the etcd cluster that this file came from. */
   readonly isNewCluster?: boolean | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The members of the source cluster, if known. A recovery builds the new cluster from them. */
@@ -251,7 +251,7 @@ function requireNotTruncated(bytes: number, minimumBytes: number, file: string, 
   if (!sizeImpliesTrailer(bytes) && !skipHashCheck) throw noTrailerError(file);
 }
 
-/** Describes a checksum mismatch. A file without a trailing checksum has none. */
+/** Describes a checksum mismatch. Returns undefined if the trailing checksum matches or the file has no checksum. */
 function describeChecksumMismatch({ trailer, sha256 }: Intake, file: string): string | undefined {
   if (trailer === undefined || trailer === sha256) return undefined;
   return `${file} is corrupt: its SHA-256 is ${sha256}, but its trailing checksum is ${trailer}`;

@@ -78,7 +78,8 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
 
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
   const storedSummaries = snapshots.map(({ summary }) => summary);
-  // A snapshot that lacks the other files of an archive does not count, because the user may delete the archive next.
+  // An archive counts as imported only if the snapshot also has its other files as attachments, because the user may
+  // delete the archive next.
   const findAlreadyImported = (sha256: string, names: readonly string[]): string | undefined =>
     storedSummaries.findLast(
       ({ stream, attachments }) =>

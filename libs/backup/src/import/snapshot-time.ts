@@ -59,7 +59,7 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
     return { time: pickEarlierDate(kept, now), from: 'archive', how: 'as recorded in the archive' };
   }
   if (modified === undefined) {
-    // With the current time, an old snapshot would become the latest one.
+    // Do not default to the current time, because an old snapshot would then count as the latest one.
     throw new SnapshotOperationError('import.no-time', `The time of the snapshot in ${file} is unknown.`, {
       advice: 'Use --time to give the time when it was taken.',
     });
@@ -120,7 +120,8 @@ function chooseTimeInFileName(
 }
 
 /**
- * Checks a named time against the modification time. Writing may take up to an hour, and a time without a
+ * Checks a time found in the file name against the modification time. Writing the file may take up to an hour, and a
+ * time without a
  * zone may be any local time.
  */
 function matchesModificationTime({ time, hasZone, isDay }: NamedTime, modified: Date): boolean {

@@ -32,7 +32,7 @@ export interface AssembledRows {
   readonly compacted: number;
   /** Whether all rows of the parent snapshot are included. */
   readonly keepsParentRows: boolean;
-  /** If not all are included: how many of the included ones have Kubernetes keys. */
+  /** If `keepsParentRows` is false: how many of the included parent rows have Kubernetes keys. */
   readonly keptOfKubernetes: number;
   /**
    * The result of {@link AssembleRowsOptions.hashAt} for `compactRevision`, if the final hash does not cover

@@ -39,7 +39,7 @@ export class LiveKeyRevisions {
   }
 }
 
-/** The states of a parent row in the cluster today. */
+/** The states that a row of the parent snapshot can now have in the cluster. */
 export const GONE = 0;
 export const SUPERSEDED = 1;
 /** The current version of a live key. */

@@ -12,7 +12,7 @@ export interface BasisSnapshot {
   readonly chunks: readonly RowChunk[];
 }
 
-/** The limit for comparing rows in memory. */
+/** The maximum number of rows in a parent snapshot, because its rows are compared in memory. */
 const MAX_ROWS = 2 ** 26;
 
 /**

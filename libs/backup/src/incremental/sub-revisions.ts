@@ -33,7 +33,7 @@ export async function readSubRevisions(
   const { segments } = planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal));
   const plannedIds = new Set(segments.map(({ id }) => id));
   const transactions = new Map<number | undefined, readonly number[]>();
-  // Outlines leave out the checksums of transactions, so the headers are read again.
+  // The segment outlines read above omit the row checksums of transactions, so the full segment headers are read again.
   if (plannedIds.size > 0) {
     for await (const { id, several = [] } of readSegmentHeaders(
       cluster,

@@ -37,7 +37,7 @@ export interface BoltBucket {
    * If the caller already knows that page `id` is a leaf, `knownLeaf` returns its overflow count and the page
    * is not read. The walk still checks that the page is inside the file, that it is referenced only once, and
    * that the branches above it are in order. The caller must do the remaining checks for such a leaf: call
-   * `LeafPage.parse`, check that it has no buckets, and call {@link requireBounds} with its first and last
+   * `LeafPage.parse`, check that it has no buckets, and call {@link requireKeysWithinBounds} with its first and last
    * key.
    * @throws BoltError any of the codes of a damaged file, and `bbolt.nested-bucket`
    */
@@ -46,7 +46,7 @@ export interface BoltBucket {
 
 /**
  * Opens a bucket from its entry in the tree of buckets. `tree` is the bucket's number, see {@link
- * PageClaims.walk}. The bytes of `entry` are copied, and `entry.position` is their offset in the file.
+ * PageClaims.startWalk}. The bytes of `entry` are copied, and `entry.position` is their offset in the file.
  */
 export function openBucket(
   reader: PageReader,

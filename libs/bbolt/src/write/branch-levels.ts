@@ -14,8 +14,8 @@ export interface Child {
 type PlaceBranch = (children: readonly Child[], bytes: number) => number;
 
 /**
- * A branch page takes as many children as fit, but at least two, because bbolt panics when it deletes below
- * an only child.
+ * A branch page takes as many children as fit, but at least two, because bbolt panics when it deletes keys under a
+ * branch that has only one child.
  */
 const MIN_CHILDREN = 2;
 

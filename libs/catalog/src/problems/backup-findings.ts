@@ -1,4 +1,4 @@
-/* The rules for the snapshots of one cluster. */
+/* The rules that detect problems in the snapshots of one cluster. */
 import { formatBytes, formatTime } from '@etcd-kloset/errors';
 import { type DatabaseUsage, isNearQuota, SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';

@@ -1,4 +1,4 @@
-/* The rules for one cluster. Those for its snapshots are in backup-findings.ts. */
+/* The rules that detect the problems of one cluster. The rules for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
 import { DEFAULT_MASS_DELETION_THRESHOLDS, SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
@@ -77,8 +77,8 @@ export function buildMassDeletionToken({
 }
 
 /**
- * Whether an operator has closed the problem with this token. An acknowledgement covers a few more deleted keys than the operator saw.
- * One that has no count covers any number.
+ * Whether an operator has closed the problem with this token. An acknowledgement stays valid if a few more keys are
+ * deleted than the operator saw. An acknowledged token without a key count is valid for any number of keys.
  */
 export function isAcknowledged(token: string, acknowledgedTokens: readonly string[] = []): boolean {
   const [subject, keyCount = 0] = token.split('#');
@@ -103,7 +103,8 @@ function* findChangeLogProblems(
   if (changeLog?.mismatch !== undefined)
     yield {
       code: 'change-log.mismatch',
-      // Once a snapshot shows a corrupt member, `etcd.corrupt` takes over the identity, and this becomes its consequence.
+      // Once a snapshot shows a corrupt member, `etcd.corrupt` takes over the problem id that both kinds share. This
+      // problem then gets its own id, and becomes a consequence of `etcd.corrupt`.
       ...(backups?.latest?.proof === 'mismatch' && { subject: 'change-log' }),
       cause: `Verification failed: ${changeLog.mismatch}.`,
       remedy: 'Take a full backup. Its verification shows whether an etcd member is corrupt.',

@@ -7,7 +7,7 @@ import { type Problem } from './problem.ts';
 export interface Evidence {
   readonly clusters: readonly ClusterEvidence[];
   readonly stores: readonly StoreEvidence[];
-  /** Absent without the services. */
+  /** Absent if etcd-kloset runs without its services. */
   readonly services?: ServiceEvidence | undefined;
 }
 
@@ -59,11 +59,11 @@ export interface HealthPolicy {
   readonly rpoMs?: number | undefined;
   /** The age from which the next backup is late. */
   readonly warnAgeMs?: number | undefined;
-  /** A cluster without a passed drill of this age is unhealthy. */
+  /** A cluster is unhealthy unless a drill has passed within this period. */
   readonly maxDrillAgeMs?: number | undefined;
-  /** A cluster without a drill of this age gets a warning. */
+  /** A cluster gets a warning unless a drill has run within this period. */
   readonly warnDrillAgeMs?: number | undefined;
-  /** When the cluster was registered. It is starting until its first backup is due. */
+  /** When the cluster was registered. Its health status is `starting` until its first backup is due. */
   readonly registeredAt?: string | undefined;
   /** The id of the newest snapshot that the name had when this cluster was registered. It may belong to a deleted cluster. */
   readonly inheritedSnapshot?: string | undefined;
@@ -77,7 +77,7 @@ export interface BackupEvidence {
   readonly latest: SnapshotEvidence | undefined;
   /** The newest snapshot that counts towards the RPO and has all its objects. */
   readonly restorable: Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> | undefined;
-  /** Ids of newer snapshots that would count, but have lost objects. */
+  /** Ids of snapshots newer than `restorable` that would count towards the RPO, but have lost objects. */
   readonly incomplete: readonly string[];
   /** Ids of snapshots that were written with a revoked key. */
   readonly revoked: readonly string[];
@@ -88,7 +88,7 @@ export interface BackupEvidence {
 export interface DataLossEvidence {
   readonly detectedAt: string;
   readonly message: string;
-  /** The snapshot that the last write before the loss continues. */
+  /** The base snapshot for restoring the last write before the data loss. */
   readonly snapshot: string;
 }
 
@@ -98,7 +98,10 @@ export interface FollowerEvidence {
   readonly maxLagMs: number;
   /** When continuous backup was enabled. The follower has `maxLagMs` from then to start. */
   readonly enabledAt?: string | undefined;
-  /** Only the store shows that a follower ran, so an operator can acknowledge that it was stopped on purpose. */
+  /**
+   * True if a follower is expected only because the store shows that one ran. An operator can then acknowledge that it
+   * was stopped on purpose.
+   */
   readonly isOptional?: boolean | undefined;
 }
 
@@ -199,7 +202,10 @@ export interface ServiceEvidence extends PartialEvidence {
 }
 
 export interface ReportedProblem extends Pick<Problem, 'code' | 'cause' | 'remedy'> {
-  /** The problem opens at this time, so a component can report in advance what holds if it falls silent. */
+  /**
+   * The problem opens at this time, so a component can report a problem in advance that takes effect if the component
+   * stops reporting.
+   */
   readonly since: string;
   readonly severity?: Problem['severity'] | undefined;
   /** Distinguishes several problems of one kind, such as `NAMESPACE/NAME` of a resource. */

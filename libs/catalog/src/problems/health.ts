@@ -19,7 +19,8 @@ export interface Health {
 
 export function assessHealth(list: ProblemList, { name, backups, policy }: ClusterEvidence): Health {
   const outageIds = listOutageIds(list, ({ endedAt }) => endedAt === undefined);
-  // During an outage, the cluster shows the outage. Afterwards, it shows what it still has to catch up on.
+  // During an outage, the cluster's health shows the outage and hides its consequences. After the outage, it shows the
+  // consequences that are still open.
   const visibleProblems = list.problems.filter(
     ({ clusters, causedBy, endedAt }) =>
       endedAt === undefined && !outageIds.has(causedBy) && clusters.includes(name),
@@ -95,7 +96,7 @@ export function toHealthDocument(
 /**
  * The problems that affect some clusters, each with only those clusters.
  *
- * @param includesUnknown whether an outage counts that may affect clusters which are not known
+ * @param includesUnknown whether to include outages that may affect unknown clusters
  */
 export function selectProblems(
   { problems }: Pick<ProblemList, 'problems'>,
@@ -141,8 +142,8 @@ export interface ProblemLabels {
 }
 
 /**
- * The samples of `kloset_problem`. The consequences of an outage have none, and raise its severity instead. Another consequence has one
- * only if it is more severe than its cause.
+ * The samples of `kloset_problem`. Problems caused by an outage get no sample, and raise the severity of the outage's
+ * sample instead. A problem caused by any other problem gets a sample only if it is more severe than its cause.
  */
 export function listProblemSamples(list: ProblemList): ProblemLabels[] {
   const outageIds = listOutageIds({ problems: [...list.problems, ...list.pending] }, () => true);

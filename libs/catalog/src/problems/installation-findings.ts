@@ -1,4 +1,4 @@
-/* The rules for stores and for the services. */
+/* The rules that detect the problems of stores and of the services. */
 import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
@@ -33,7 +33,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       code: 'cluster.left-out',
       subject: cluster,
       clusters: [cluster],
-      // Its labels are in the definition, so it may belong to any channel.
+      // The cluster's labels are in its unusable definition, so the problem may concern any notification channel.
       hasUnknownClusters: true,
       cause: `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
       remedy: 'Register the cluster again, or sign its definition.',
@@ -115,7 +115,7 @@ function* findUnservedQueues({
   }
 }
 
-/** The API derives a list every few seconds, so a longer pause means that it was not running. */
+/** The API derives the problem list every few seconds, so a longer pause means that it was not running. */
 const INTERRUPTION_MS = 5 * 60_000;
 
 /**

@@ -48,7 +48,8 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
         : causes.filter((cause) => explainsProblem(cause, candidate, previousProblem, options));
     // A failure that persists is a better explanation than an outage that is over.
     const cause = possibleCauses.find(({ endedAt }) => endedAt === undefined) ?? possibleCauses[0];
-    // A gap stays in the list for a while. If its cause was reported, it must not become an incident when the cause ends.
+    // A change-log gap stays in the problem list for a while. If its cause was reported, it must not become an incident
+    // when the cause ends.
     const isExplainedGap =
       candidate.problem.code === 'change-log.gap' &&
       (cause !== undefined || explainedIds.has(candidate.problem.id));
@@ -88,7 +89,7 @@ function explainsProblem(
   if (!isOutage) return cause.store === (problem.store ?? cause.store) && sharesCluster();
   if (hasOwnCause === true) return false;
   const isInPlace = cause.store === undefined || cause.store === problem.store;
-  // A copy also depends on the store of its clusters.
+  // A replication problem can also be caused by an outage of the store that its clusters are backed up to.
   if (!isInPlace && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
   if (cause.endedAt === undefined) return true;
   const endedAt = Date.parse(cause.endedAt);

@@ -79,7 +79,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   }
   const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
   if (evidence.services !== undefined) {
-    // A follower that can be acknowledged is a command, and not one of the services.
+    // Skip lag problems that can be acknowledged: they concern the `follow` command, not the follower service.
     const laggingClusters = [...candidates.values()].flatMap(({ problem }) =>
       problem.code === 'change-log.lagging' && problem.acknowledgement === undefined ? problem.clusters : [],
     );
@@ -114,7 +114,10 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   };
 }
 
-/** The snapshot after a gap shows whether etcd has lost its data, so a gap waits for it for up to this many settling times. */
+/**
+ * The snapshot after a gap shows whether etcd has lost its data, so the report of a gap is delayed until that snapshot
+ * exists, for at most this multiple of `settleMs`.
+ */
 const GAP_SETTLING_TIMES = 10;
 
 function isSettling(
@@ -171,7 +174,7 @@ function findUnknownReason(
     : undefined;
 }
 
-/** Whether the evidence is silent about a problem that was open. */
+/** Whether the evidence is insufficient to tell if a previously open problem is resolved. */
 function isUndecided(
   problem: Problem,
   { stores, services }: Evidence,

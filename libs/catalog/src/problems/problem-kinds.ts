@@ -16,7 +16,7 @@ interface ProblemKind {
   readonly isOutage?: true;
   /** The kinds that are reported as consequences of this one, if they begin while it is open. */
   readonly explains?: readonly string[];
-  /** Kinds with the same family are stages of one problem, and share its identity. */
+  /** Kinds with the same family are stages of one problem, and share one problem id. */
   readonly family?: string;
   /** The problem opens only after it has lasted for the settling time, so that a restart is not reported. */
   readonly settles?: true;
@@ -56,7 +56,10 @@ function defineProblemKind(
 
 const RPO = { family: 'backup.rpo' };
 
-/** Every kind of problem. A kind precedes those that it explains, and problems of one severity are listed in this order. */
+/**
+ * Every kind of problem. A kind comes before the kinds that it can cause, and problems of one severity are listed in
+ * this order.
+ */
 export const PROBLEM_KINDS = {
   'redis.unavailable': defineOutage('Redis is unavailable', OVERDUE),
   'redis.full': defineOutage('Redis is full', OVERDUE),

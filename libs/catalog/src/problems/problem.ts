@@ -13,7 +13,7 @@ export const PROBLEM_ACTIONS = [
 ] as const;
 export type ProblemAction = (typeof PROBLEM_ACTIONS)[number];
 
-/** An open problem. Its texts contain no ages, so they change only when the facts do. */
+/** An open problem. Its texts contain no relative times, so they change only when the facts do. */
 export interface Problem {
   /** The same for as long as the problem is open. Together with `since`, it identifies one occurrence. */
   readonly id: string;
@@ -29,7 +29,7 @@ export interface Problem {
   readonly cause: string;
   readonly remedy: string;
   readonly action?: ProblemAction | undefined;
-  /** The last state before a loss of data: a revision, or the last write that continues a snapshot. */
+  /** The last state before a loss of data: a revision, or the last write in the change log after a snapshot. */
   readonly restorePoint?: { readonly revision: number } | { readonly snapshot: string } | undefined;
   /** The token that closes the problem when it is stored as acknowledged. */
   readonly acknowledgement?: string | undefined;
@@ -39,7 +39,7 @@ export interface Problem {
   readonly endedAt?: string | undefined;
 }
 
-/** The open problems of an installation. It is plain JSON, and it is the input for the next list. */
+/** The open problems of an installation. It is plain JSON, and is passed back in when the next list is derived. */
 export interface ProblemList {
   /** When the list was derived (RFC 3339). */
   readonly time: string;
@@ -47,7 +47,7 @@ export interface ProblemList {
   readonly problems: readonly Problem[];
   /** Problems that have not yet lasted for the settling time. */
   readonly pending: readonly Problem[];
-  /** The clusters that lack the evidence to be healthy. */
+  /** The clusters for which there is not enough evidence to report them as healthy. */
   readonly unconfirmed: readonly UnconfirmedCluster[];
   /** There may be further clusters, whose definitions have not been read. */
   readonly hasUnknownClusters?: boolean | undefined;
@@ -61,7 +61,7 @@ export interface UnconfirmedCluster {
   readonly postponed?: readonly ProblemCode[] | undefined;
 }
 
-/** What one rule has found. `listProblems` adds the identity, the start time and the relations. */
+/** What one rule has found. `listProblems` adds the problem's id, its start time and the link to its cause. */
 export interface Finding extends Pick<
   Problem,
   | 'code'
@@ -96,7 +96,10 @@ export function formatRecoveryCommand(
     : suggestCommand('recover', ['latest'], { ...clusterLocation, revision: String(restorePoint.revision) });
 }
 
-/** Introduces a recovery command with what its reader must add, because a problem knows neither the key nor the hosts. */
+/**
+ * Prefixes a recovery command with the options that the user must add, because a problem contains neither the owner key
+ * nor the etcd hosts.
+ */
 export function describeRecoveryCommand(command: string): string {
   return `To restore the cluster, add the owner key (--key-file) and the etcd hosts (--ssh) to: ${command}`;
 }

@@ -335,7 +335,10 @@ export class EtcdClient {
     return classifyV2Response(await endpoint.httpGet(V2_KEYS_PATH, HTTP_TIMEOUT_MS), this.clusterId);
   }
 
-  /** Returns the size at which a member rejects writes, or undefined if it does not say so in time. */
+  /**
+   * Returns the size at which a member rejects writes, or undefined if the member's metrics do not provide it before
+   * the timeout.
+   */
   async quotaBytes(member: Member): Promise<number | undefined> {
     const endpoint = await this.#directory.findEndpoint(member);
     return parseQuotaBytes(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));

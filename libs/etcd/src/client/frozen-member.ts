@@ -10,11 +10,14 @@ import { EtcdError } from './etcd-error.ts';
 
 /** The watched member is probed after it has sent nothing for this long. */
 const QUIET_MS = 1500;
-/** The other members are probed if it has not answered after this long. */
+/** The other members are probed if the watched member has not answered after this long. */
 const ANSWER_MS = 1000;
-/** It gets this long to answer after another member has, because the delay may have been in this process or its network. */
+/**
+ * The watched member gets this long to answer after another member has, because the delay may have been in this process
+ * or its network.
+ */
 const GRACE_MS = 500;
-/** How often the watch of a single voter checks whether the client has learned of others. */
+/** If the watched member is the only known voter: how often to check whether the client has discovered other voters. */
 const SINGLE_VOTER_MS = 60_000;
 
 /** Resolves to whether a member has answered. */

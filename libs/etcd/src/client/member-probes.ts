@@ -6,7 +6,7 @@ import { type MemberDirectory } from './member-directory.ts';
 import { type Member } from './member-types.ts';
 import { MEMBER_LIST } from './wire/messages.ts';
 
-/** Creates the probes for the watch of a member at an endpoint. */
+/** Creates the liveness probes with which a watch detects that its member has frozen. */
 export function createMemberProbes(
   session: Session,
   directory: MemberDirectory,
@@ -22,7 +22,7 @@ export function createMemberProbes(
     return true;
   };
   return {
-    // A refusal is an answer too.
+    // An error response also shows that the member is not frozen.
     watched: () =>
       requestMemberList(endpoint).then(
         () => true,

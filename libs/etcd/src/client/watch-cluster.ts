@@ -81,7 +81,8 @@ export async function* watchCluster(
         fragments = true;
         continue;
       }
-      // On an idle cluster no revision resets the count, so occasional disconnections must not add up.
+      // On an idle cluster no new revision resets the failure count. A long-lasting watch therefore resets it, so that
+      // occasional disconnections do not add up.
       if (performance.now() - startedAt > LASTING_MS && getErrorCode(error) !== 'etcd.stalled') failures = 0;
       // A busy member may need long for a backlog of large revisions, and it starts over with each new watch.
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;

@@ -28,7 +28,10 @@ export interface WatchOptions {
    * has at most this revision.
    */
   readonly onClusterRevision?: ((revision: bigint, time: Date) => void) | undefined;
-  /** Called before the watch resumes after an interruption, once a member can be reached. Its error counts as the watch's own. */
+  /**
+   * Called before the watch resumes after an interruption, once a member can be reached. If it throws, the error is
+   * handled like a failure of the watch.
+   */
   readonly beforeResume?: (() => Promise<void>) | undefined;
   /** Called when the watch moves to another member, with the error that ended it at the previous one. */
   readonly onMemberChange?: ((member: Member, cause: EtcdError) => void) | undefined;
@@ -175,7 +178,7 @@ class WatchProgress {
     return this.isAwaited ? this.#receivedAt : performance.now();
   }
 
-  /** Notes each part of the stream, because one large response can take long to arrive. */
+  /** Records the arrival time of each chunk of the stream, because one large response can take long to arrive. */
   async *trackArrivals(answer: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
     for await (const part of answer) {
       this.#receivedAt = performance.now();
@@ -232,8 +235,7 @@ interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
 }
 
 /**
- * Resolves when the member has not caught up within the timeout with the revision that the cluster had at its
- * start.
+ * Resolves when the member has not caught up within the timeout with the revision that the cluster had when that timeout began.
  */
 async function waitUntilMemberLags(
   position: WatchProgress,

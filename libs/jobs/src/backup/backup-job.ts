@@ -47,7 +47,7 @@ export const backupJobSchema = z.strictObject({
   retryOf: uuid.optional(),
   /** The backup of the same cluster that must end before this one starts. */
   after: uuid.optional(),
-  /** The end of the schedule's jitter (RFC 3339). */
+  /** The earliest time at which the backup may start, after the schedule's jitter (RFC 3339). */
   notBefore: z.iso.datetime({ offset: true }).optional(),
   /** RFC 3339. */
   requestedAt: z.iso.datetime({ offset: true }),

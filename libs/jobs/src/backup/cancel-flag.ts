@@ -3,7 +3,10 @@ import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
 
-/** The flag outlives any backup. It has no effect once the backup has finished. */
+/**
+ * How long the cancel flag is kept in Redis, which is longer than any backup runs. It has no effect once the backup has
+ * finished.
+ */
 const KEEP_MS = 7 * 24 * 3600 * 1000;
 
 /**

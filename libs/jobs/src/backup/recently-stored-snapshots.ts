@@ -3,7 +3,7 @@ import { keys } from '../redis/key-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
 import { redisScript, runScript } from '../redis/run-script.ts';
 
-/** How long arrivals are kept. This is longer than the interval between two scans of a store. */
+/** How long Redis remembers a newly stored snapshot. This is longer than the interval between two scans of a store. */
 const RECENT_MS = 10 * 60_000;
 
 /** A snapshot that a worker has written to a store, by backup or by replication. */

@@ -224,6 +224,6 @@ async function endConnection(client: Redis): Promise<void> {
     ? once(client, 'end', { signal: AbortSignal.timeout(DISCONNECT_TIMEOUT_MS) })
     : undefined;
   client.disconnect();
-  // A frozen Redis never closes its side of the connection.
+  // Ignore the timeout, because a hung Redis server never closes its side of the connection.
   await disconnection?.catch(() => undefined);
 }

@@ -143,7 +143,10 @@ export const eventSchemas = {
     after: z.number(),
     reason: z.string(),
   }),
-  /** A namespace was deleted, or an unusual share of the cluster's keys within minutes. The counts are those at the time of detection. */
+  /**
+   * A namespace was deleted, or an unusually large share of the cluster's keys was deleted within minutes. The counts
+   * are those at the time of detection.
+   */
   'cluster.mass-deletion': massDeletionSchema.extend({ cluster: clusterName, store: storeName }),
   /**
    * Continuous backup is lagging. `until` (RFC 3339) is the time up to which changes are stored, and is

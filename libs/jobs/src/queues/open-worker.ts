@@ -122,8 +122,8 @@ function isRedisFull(error: unknown): boolean {
 }
 
 /**
- * Delays a job without using up an attempt. A full Redis runs BullMQ's script for this, because its first
- * write frees memory.
+ * Delays a job without using up an attempt. This works even if Redis is out of memory, because the first write of
+ * BullMQ's script frees memory.
  */
 async function postponeJob(job: Job, token: string | undefined): Promise<void> {
   try {

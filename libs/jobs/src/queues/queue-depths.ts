@@ -91,7 +91,7 @@ export async function findUnservedQueues(
   const unservedQueues: QueueName[] = [];
   for (const { queue, oldestWaitMs, active, delayed } of await queueDepths(redis, queues)) {
     const buildQueueKey = (part: string): string => `${prefix}:${queue}:${part}`;
-    // Only a worker moves a delayed job to the waiting ones, and notices that an active job has lost its worker.
+    // Delayed and active jobs count too, because only a worker promotes due delayed jobs and detects stalled active jobs.
     const overdueCount =
       delayed === 0
         ? 0
@@ -123,14 +123,17 @@ export async function findRetriedFailures(
   return reasons.filter((reason) => reason !== null).map(parseFailedReason);
 }
 
-/** Why the newest scheduled drill that has failed since a time could not be run. The next drill of its cluster replaces the job. */
+/**
+ * Finds the newest job of a scheduled drill that failed at or after `since`, and returns why the drill could not run.
+ * The cluster's next drill replaces the failed job.
+ */
 export async function findUnrunDrill(
   { client, prefix }: RedisHandle,
   queue: QueueName,
   since: Date,
 ): Promise<JobFailure | undefined> {
   const ids = await orRedisError(client.zrevrangebyscore(`${prefix}:${queue}:failed`, '+inf', +since));
-  // The id of a scheduled drill is the folder of its cluster.
+  // The job id of a scheduled drill is the name of its cluster's folder in the store.
   const id = ids.find((each) => /^[0-9a-f]{32}$/.test(each));
   const reason = id && (await orRedisError(client.hget(`${prefix}:${queue}:${id}`, 'failedReason')));
   return reason ? parseFailedReason(reason) : undefined;

@@ -116,7 +116,8 @@ function createCredentialsReader(
     try {
       if (readUrl !== undefined) credentials = parseRedisUrl(readUrl()).credentials;
     } catch {
-      // The file may be half written. If the last credentials were revoked, Redis reports that.
+      // Keep the previous credentials, because the file with the URL may be partly written. If they were revoked, Redis
+      // reports an error.
     }
     return credentials;
   };

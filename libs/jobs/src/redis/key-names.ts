@@ -32,7 +32,7 @@ export const keys = {
   webhooks: (prefix: string) => `${prefix}:webhook-names`,
   webhookState: (prefix: string, webhook: string, part: string) =>
     `${prefix}:webhook-state:${webhook}:${part}`,
-  /** The open problems, and what each notification channel was told. */
+  /** The open problems, and what has been reported to each notification channel. */
   notifierState: (prefix: string) => `${prefix}:problems:state`,
   /** Held by the API replica that notifies the channels. */
   notifierLease: (prefix: string) => `${prefix}:problems:notifier`,

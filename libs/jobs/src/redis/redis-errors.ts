@@ -19,7 +19,7 @@ export function toRedisError(error: unknown): JobsError | undefined {
   if (isKlosetError(error) || !hasMessage(error)) return undefined;
   const firstError = unwrapFirstError(error);
   const { message } = hasMessage(firstError) ? firstError : error;
-  // That message of ioredis only names one of its options.
+  // Replace ioredis's "Reached the max retries" message, which names an ioredis option instead of the problem.
   const cause = new Error(
     message.startsWith('Reached the max retries') ? 'no connection can be made' : message,
   );

@@ -61,7 +61,10 @@ export function describeRedis(url: string): string {
   return parseRedisUrl(url).description;
 }
 
-/** Sentinels usually have the password of Redis or none, and one without a password accepts any. */
+/**
+ * The Sentinel password defaults to the Redis password. Sentinels usually have the same password or none, and a
+ * Sentinel without a password accepts any.
+ */
 function readCredentials({ username, password, searchParams }: URL): RedisCredentials {
   // ioredis also takes its options from the query.
   const readCredential = (encoded: string, parameter: string): string | undefined =>

@@ -48,7 +48,7 @@ export function toSentinelOptions(
     enableTLSForSentinelMode: settings.tls !== undefined,
     sentinelRetryStrategy: () => null,
     sentinelCommandTimeout: SENTINEL_TIMEOUT_MS,
-    // Without it, a client would keep writing to the old master, whose writes are then discarded.
+    // Without the failover detector, a client would keep writing to the old master, whose writes are then discarded.
     failoverDetector: true,
     sentinelMaxConnections: 3,
   };

@@ -33,7 +33,7 @@ export type ChunkState =
   /** A newer attempt has replaced the chunk's attempt, so the chunk can be ignored. */
   | { readonly form: 'superseded' };
 
-/** The name that a draft has in its lease, where chunks have their sequence number. */
+/** The last part of a draft's lease name. For a chunk, that part is its sequence number. */
 const DRAFT = 'draft';
 
 export interface StagingLimits {

@@ -36,7 +36,7 @@ export async function waitForSpace(
       await Promise.race([sleep(wait * (0.5 + Math.random() / 2)), abortPromise]);
     }
   } catch (error) {
-    // A failure is harmless, because the position expires after a few seconds anyway.
+    // A failure is harmless, because the writer's place in the waiting list expires after a few seconds anyway.
     if (signal.aborted) leave().catch(() => undefined);
     throw error;
   } finally {

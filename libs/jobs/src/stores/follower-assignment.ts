@@ -89,7 +89,7 @@ export async function shareClusters(
   return (await runScript(client, SHARE, keys.followers(prefix), args)) as string[];
 }
 
-/** Far longer than the interval at which followers poll. */
+/** A follower counts as alive for this long after its last poll. This is far longer than the polling interval. */
 const ALIVE_MS = 2 * 60_000;
 
 /** Whether any follower has polled recently. */

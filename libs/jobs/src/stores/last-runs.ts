@@ -166,7 +166,10 @@ export async function deleteFollowerPosition(
   await orRedisError(client.hdel(keys.kept(prefix, store), `followed ${cluster}`));
 }
 
-/** This limit covers years for most stores. The oldest entries are dropped first. */
+/**
+ * The maximum number of forgotten snapshots that Redis remembers per store, which is enough for years in most stores.
+ * The oldest entries are dropped first.
+ */
 const MAX_FORGOTTEN_ENTRIES = 100_000;
 
 /**

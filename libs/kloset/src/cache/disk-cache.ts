@@ -64,7 +64,7 @@ export interface DiskCacheOptions {
 /** A read updates an entry's last-used time at most this often, to avoid needless disk writes. */
 const TOUCHED_EVERY_MS = 60 * 60 * 1000;
 
-/** A larger entry would evict too much else. */
+/** The largest fraction of the cache that one entry may use. A larger entry would evict too many others. */
 const LARGEST_SHARE = 1 / 4;
 
 /**

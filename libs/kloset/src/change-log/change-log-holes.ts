@@ -1,8 +1,8 @@
 /*
  * Finds the revisions that a change log once held and has lost.
  *
- * A follower that cannot continue leaves a gap, and starts again from a new snapshot. That is not damage. A hole is different: a
- * segment continues another one, and neither that one nor a snapshot holds the revisions before it.
+ * A follower that cannot continue leaves a gap, and starts again from a new snapshot. That is not damage. A hole is
+ * damage: the predecessor of a segment is missing, and no other segment or snapshot holds the missing revisions.
  */
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { isObservation } from './history-evidence.ts';
@@ -37,7 +37,7 @@ export function getSnapshotSpan({ revision, compactRevision, encoding }: Snapsho
 
 /**
  * @param segments of one timeline
- * @param snapshots what the snapshots of that timeline hold
+ * @param snapshots the revision range that each snapshot of that timeline contains
  * @param isNewestTimeline whether it has the cluster's latest snapshot. Retention deletes the start of the change log, but never the
  *   part after that snapshot.
  */
@@ -80,7 +80,10 @@ export function findHoles<Segment extends LinkedSegment>(
   return holes;
 }
 
-/** Revisions are comparable only under the same key. Objects from version 0.1 count as timeline 1. */
+/**
+ * Identifies one timeline of one etcd cluster. Revisions are comparable only if this key is the same. Objects from
+ * version 0.1 count as timeline 1.
+ */
 export function buildClusterTimelineKey(etcdCluster: string | undefined, timeline = 1): string {
   return `${etcdCluster ?? ''} ${timeline}`;
 }

@@ -1,5 +1,6 @@
 /*
- * Checksums that identify a revision. Its number alone proves nothing, because etcd reuses it after a rollback.
+ * A checkpoint holds the row checksums that identify a revision. The revision number alone is not enough, because etcd
+ * reuses it after a rollback.
  *
  * The first row of a transaction can be equal in two histories, for example if both delete the same key. The other rows are therefore
  * compared too, wherever both sides know them.
@@ -13,7 +14,7 @@ export interface Checkpoint {
   readonly laterRows: number | undefined;
 }
 
-/** By revision. */
+/** The checkpoints, keyed by revision. */
 export type Checkpoints = ReadonlyMap<number, Checkpoint>;
 
 /**
@@ -45,7 +46,7 @@ export function checkpointsMatch(a: Checkpoint | undefined, b: Checkpoint | unde
   return a !== undefined && b !== undefined && !checkpointsDiffer(a, b);
 }
 
-/** A later checkpoint replaces an earlier one, unless it agrees with it and knows less. */
+/** A later checkpoint replaces an earlier one, unless the two match and the later one has only the checksum of the first row. */
 export function mergeCheckpoints(sets: readonly Checkpoints[]): Checkpoints {
   const mergedCheckpoints = new Map<number, Checkpoint>();
   for (const checkpoints of sets)

@@ -22,13 +22,13 @@ export interface TimelineDraft {
 /** Segments of which each starts where the one before it ends. */
 type Run = SegmentOutline[];
 
-/** What is known about one etcd cluster id at a point of the walk through time. */
+/** The state kept for one etcd cluster id while its snapshots and segments are processed in time order. */
 interface History {
   /** Undefined before the first snapshot, and between a rollback and the next snapshot. */
   current: TimelineDraft | undefined;
-  /** The runs of `current`. */
+  /** The runs of consecutive segments that belong to the current timeline. */
   runs: Run[];
-  /** Runs that started before their base snapshot was taken. */
+  /** Runs of consecutive segments that started before their base snapshot was taken. */
   waiting: Run[];
 }
 

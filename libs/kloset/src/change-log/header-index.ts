@@ -2,7 +2,8 @@
  * A header index repeats the segment headers and the snapshot summaries of one period, so that a reader needs one request for them.
  *
  * Invariants:
- * - An index only replaces reads. The listing decides which objects exist, and a reader reads every listed object that no index has.
+ * - An index only saves read requests. The listing decides which objects exist, and a reader reads every listed object
+ *   that no index has.
  * - An index that is missing, corrupt or written with a revoked key therefore makes a reader slower, but changes no result.
  * - A writer key can forge an index. Commands that change a store use none, and a restore verifies them (see confirm-restore-point.ts).
  */
@@ -216,7 +217,10 @@ export function containsPeriod(outer: IndexPeriod, inner: IndexPeriod): boolean 
   return outer.fromMs <= inner.fromMs && inner.untilMs <= outer.untilMs;
 }
 
-/** Leaves out the indexes that one of a longer period, or a newer one of the same period, has superseded. It needs no key. */
+/**
+ * Leaves out each index that is superseded by an index of a longer period, or by a newer index of the same period. It
+ * needs no key.
+ */
 export function selectCurrentIndexes(listed: readonly ListedSegment[]): ListedSegment[] {
   const sortedIndexes = listed
     .map((index) => ({ index, ...parseIndexPeriod(index.id) }))
@@ -256,7 +260,8 @@ export async function readCurrentIndexes(
 }
 
 /**
- * Reads the indexes of the time from `sinceMs` on, if the handle may use any.
+ * Reads the header indexes whose period ends after `sinceMs`. Returns none if the store handle does not use indexes or
+ * the cluster has known corruption.
  *
  * @throws StorageError; the signal's reason
  */

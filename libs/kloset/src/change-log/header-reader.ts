@@ -15,7 +15,7 @@ export const HEADER_READS_AT_ONCE = 32;
 
 export type ReadHeaders = (object: ListedSegment) => Promise<ObjectHeaders>;
 
-/** @param directIds objects that are read themselves, even if an index has them */
+/** @param directIds the objects whose headers are read from the object itself, even if an index has them */
 export function createHeaderReader(
   cluster: Cluster,
   indexes: readonly HeaderIndex[],

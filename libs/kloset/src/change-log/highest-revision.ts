@@ -6,7 +6,10 @@ import { withSummaryCache } from '../snapshots/summary-cache.ts';
 
 const READS_AT_ONCE = 16;
 
-/** No etcd gets this far. A record that claims more must not make every restore overflow. */
+/**
+ * No real etcd reaches this revision. Higher revisions are ignored, so that one bad record cannot overflow the revision
+ * of every restore.
+ */
 const HIGHEST_PLAUSIBLE = 2 ** 52;
 
 interface HighestRevisionOptions {

@@ -13,7 +13,10 @@ export function isSegment(piece: HistoryPiece): piece is SegmentOutline {
   return 'after' in piece;
 }
 
-/** Whether a follower wrote the segment about etcd's history. The other segments only comment on the change log. */
+/**
+ * Whether the segment records what a follower observed in etcd. Other segments only declare revisions retracted
+ * (`missed`) or lost (`lost`).
+ */
 export function isObservation({ missed, lost }: Pick<SegmentOutline, 'missed' | 'lost'>): boolean {
   return missed === undefined && lost === undefined;
 }
@@ -23,13 +26,19 @@ export function getLastRevision(piece: HistoryPiece): number {
   return isSegment(piece) ? piece.to : Math.max(1, piece.revision);
 }
 
-/** When etcd last showed that a piece was part of its history, by the store's clock. This orders the pieces of different histories. */
+/**
+ * The last time, by the store's clock, at which a snapshot or segment was known to match etcd's history. This time
+ * orders the snapshots and segments of different histories.
+ */
 export function getObservationTimeMs(piece: HistoryPiece): number {
   if (!isSegment(piece)) return Date.parse(piece.time) + (piece.clockOffsetMs ?? 0);
   return piece.seenAt ?? getLastWriteTime(piece).getTime();
 }
 
-/** When etcd had certainly reached the last revision of a piece. A follower that was catching up saw that revision after its `seenAt`. */
+/**
+ * A time by which etcd had certainly reached the last revision of a snapshot or segment. A follower that was catching
+ * up saw that revision after its `seenAt`.
+ */
 export function writtenByMs(piece: HistoryPiece): number {
   return isSegment(piece) && piece.upToDateAt === undefined ? piece.receivedMs : getObservationTimeMs(piece);
 }
@@ -38,7 +47,10 @@ export function compareByObservation(a: HistoryPiece, b: HistoryPiece): number {
   return getObservationTimeMs(a) - getObservationTimeMs(b) || getLastRevision(a) - getLastRevision(b);
 }
 
-/** When the last revision of a segment was written. The store's clock limits a follower's clock that was ahead. */
+/**
+ * When the last revision of a segment was written. If the follower's clock was ahead, the segment's time of arrival in
+ * the store is used instead.
+ */
 export function getLastWriteTime({
   receivedMs,
   arrived,

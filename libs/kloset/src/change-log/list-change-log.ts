@@ -35,11 +35,11 @@ export interface ListedSegment {
   readonly size: number;
 }
 
-/** A repeated listing within one operation looks for new objects from this long before the previous listing on. */
+/** When an operation lists the change log again, the new listing overlaps the end of the previous one by this much time. */
 const RELISTED_MS = 10 * 60_000;
 const SERIES_AT_ONCE = 16;
 
-/** @param bounds ids. The listing ends before `before`. */
+/** Lists a folder of the change log. `after` and `before` are object ids, and both bounds are exclusive. */
 async function listFolder(
   { store, id: cluster }: Place,
   folder: string,
@@ -135,7 +135,10 @@ interface EarlierListing {
   readonly objects: readonly ListedSegment[];
 }
 
-/** A week has thousands of objects, so a handle with a memo lists only the ends again. It may return older objects too. */
+/**
+ * A week has thousands of objects, so a store handle with a memo reuses its earlier listing, and lists only the newest
+ * objects and any older ones that it lacks. The result may include objects from before `sinceMs`.
+ */
 async function listOrdinaryObjects(
   cluster: Place,
   sinceMs: number,
@@ -175,7 +178,7 @@ async function listOrdinaryObjects(
   return objects;
 }
 
-/** Returns the ids of the series that may have segments. */
+/** Returns the ids of all series. A series is a folder of recent segments from one follower, and may be empty. */
 export async function listSeries({ store, id }: Place, signal: AbortSignal | undefined): Promise<string[]> {
   const folders = await store.storage.folders(changeLogObjectName(id, RECENT_FOLDER), { signal });
   return folders.filter((name) => /^\d{8}t\d{9}z-[0-9a-f]{8}$/.test(name));
@@ -222,9 +225,10 @@ export async function findRecentSegment(
 }
 
 /**
- * Lists the recent segments that these roll-ups have replaced, if a prune has not deleted them yet. Other segments have none.
+ * Lists the recent segments that these roll-ups have replaced, if a prune has not deleted them yet. Entries of
+ * `rollUps` that are not roll-ups are ignored.
  *
- * @param listedSeries saves a request
+ * @param listedSeries the series ids, if the caller has already listed them. This saves a request.
  */
 export async function listSegmentsBehindRollUps(
   cluster: Place,

@@ -35,9 +35,12 @@ export interface MassDeletion {
   readonly until: Date;
   /** The number of deleted keys, without routine kinds. */
   readonly deleted: number;
-  /** The same by resource kind. Keys outside Kubernetes have the kind `other keys`. */
+  /** The number of deleted keys by resource kind. Keys outside Kubernetes have the kind `other keys`. */
   readonly kinds: Readonly<Record<string, number>>;
-  /** The namespaces that lost objects, the most affected one first. Absent if there are none, like the next field. */
+  /**
+   * The namespaces that lost objects, the most affected one first. This field and `deletedNamespaces` are absent
+   * instead of empty.
+   */
   readonly namespaces?: string[] | undefined;
   readonly deletedNamespaces?: string[] | undefined;
   readonly revisionBefore: number;
@@ -90,7 +93,8 @@ export function collectActivity(segments: readonly Segment[]): SegmentActivity[]
 }
 
 /**
- * @param snapshots oldest first. The rows of the last one before a deletion stand for the cluster's size. Without a snapshot,
+ * @param snapshots oldest first. The row count of the last snapshot before a deletion is used as the cluster's size.
+ *   Without a snapshot,
  *   only `minKeys` applies.
  * @returns oldest first
  */
@@ -226,7 +230,7 @@ export async function readMassDeletions(
   signal?: AbortSignal,
 ): Promise<MassDeletion[]> {
   const segments = await readSegmentOutlines(cluster, new Date(+since - MASS_DELETION_LOOKBACK_MS), signal);
-  // Most clusters have no candidate, and then the snapshots need not be read.
+  // Check without the percentage threshold first. For most clusters this finds nothing, and the snapshots need not be read.
   if (findMassDeletions(segments, [], policy).length === 0) return [];
   const { snapshots } = await listSnapshots([cluster]);
   const summaries = snapshots.map(({ summary }) => summary);

@@ -9,7 +9,10 @@ export interface NamespaceDeletion {
   last: number;
 }
 
-/** A namespace that loses no object for this long is stuck, and its later end is not part of the same period. */
+/**
+ * The deletion of a namespace counts as stuck if no object in it is deleted for this long. Later deletions do not
+ * extend its period.
+ */
 const MAX_PAUSE_MINUTES = 5;
 
 export function isIgnoredNamespace(name: string, patterns: readonly string[] = []): boolean {
@@ -23,7 +26,8 @@ export function hasNamespaceDeletion({ kind, namespaces, terminating }: SegmentA
 
 /**
  * Kubernetes marks a namespace as terminating, deletes its objects, and removes the namespace last, which a finalizer can delay for
- * ever. A deletion therefore begins with the marker. If encryption at rest hides that, it begins with the first deleted object.
+ * ever. A deletion therefore begins when the namespace is marked as terminating. If encryption at rest hides that, it
+ * begins with the first deleted object.
  *
  * @returns oldest first
  */

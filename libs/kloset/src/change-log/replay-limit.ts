@@ -24,14 +24,17 @@ export function isExtraBase({
 
 /** A replay of this size takes less time than the start of the program. */
 export const MIN_REPLAY_LIMIT_BYTES = 16 * 1024 * 1024;
-/** A replay may have this share of its base snapshot's size. */
+/** The maximum size of a replay, as a fraction of its base snapshot's size. */
 const MAX_REPLAY_SHARE = 1 / 5;
 /** Besides its bytes, each row takes about as long to restore as this many bytes. */
 const ROW_OVERHEAD_BYTES = 500;
 /** Estimates the size of a segment that does not record it. */
 const USUAL_COMPRESSION_RATIO = 6;
 
-/** Returns the size of a replay, weighted by the time that it takes. */
+/**
+ * Estimates the cost of replaying segments, in bytes: the uncompressed size of their rows, plus a fixed overhead per
+ * revision.
+ */
 export function measureReplay(
   segments: readonly (Pick<SegmentOutline, 'after' | 'to' | 'rowBytes'> &
     Partial<Pick<SegmentOutline, 'rows'>>)[],

@@ -58,7 +58,7 @@ function chainSegments(
   retractions: readonly SegmentOutline[],
 ): ReplayPlan {
   let reachedRevision = Math.max(1, base.revision);
-  // An undecoded database has no rows to which changes could be added.
+  // An opaque snapshot has no rows to which changes could be added.
   if (base.encoding !== 'rows') return { segments: [], reached: reachedRevision, gapEnd: Infinity };
   let crc = base.lastRowCrc;
   const retraction = findFirstRetraction(retractions, reachedRevision);
@@ -75,7 +75,8 @@ function chainSegments(
     overlappingSegments = overlappingSegments.filter(
       (each) => each.to > reachedRevision && continuesChain(each),
     );
-    // An exact link is checked by its checksum, so it is preferred to an overlap.
+    // Prefer a segment that starts exactly after the reached revision to one that overlaps, because a checksum verifies
+    // that it continues the chain.
     const nextSegment =
       overlappingSegments.find(({ after }) => after === reachedRevision) ?? overlappingSegments[0];
     if (nextSegment === undefined) break;

@@ -15,7 +15,10 @@ function isLate({ after, to, writeTimes }: SegmentDescription): boolean {
   return to > after && !writeTimes;
 }
 
-/** Whether one header can say everything that these headers and the next one say. */
+/**
+ * Whether the next segment can be combined with these segments into one roll-up without losing information from their
+ * headers.
+ */
 export function canRollUp(members: readonly SegmentDescription[], next: SegmentDescription): boolean {
   const lastSegment = members.at(-1)!;
   const lastWriteSegment = members.findLast(({ after, to }) => to > after);

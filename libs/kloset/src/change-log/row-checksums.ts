@@ -38,7 +38,7 @@ export async function readRowChecksums(
 }
 
 /**
- * Looks up some revisions in a snapshot's tables. It needs no owner key.
+ * Reads the row checksums of the given revisions from a snapshot's tables. It needs no owner key.
  *
  * @throws KlosetStoreError
  */

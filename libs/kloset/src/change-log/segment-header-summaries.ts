@@ -13,14 +13,17 @@ export interface SegmentOutline extends Omit<StoredSegment, 'times' | 'several'>
   readonly writeTimes: string;
   /** When the follower received the last revision, in milliseconds since 1970. */
   readonly receivedMs: number;
-  /** For the revisions with several rows; see `checksumLaterRows`. */
+  /** For each revision with several rows, the checksum of the rows after the first; see `checksumLaterRows`. */
   readonly laterRowCrcs?: Pick<ReadonlyMap<number, number>, 'get'> | undefined;
 }
 
-/** A restore asks several times for the same headers, which its memo keeps. */
+/** Caches the outline of each header, because a restore requests the same memoized headers several times. */
 const outlinesByHeader = new WeakMap<StoredSegment, SegmentOutline>();
 
-/** It is not enumerable, so that copying an outline does not parse the counts of its index. */
+/**
+ * The getter for `activity`. It is not enumerable, so that copying an outline does not parse the activity counts in the
+ * header index.
+ */
 const ACTIVITY_FROM_INDEX = {
   get(this: SegmentOutline): SegmentOutline['activity'] {
     return this.readActivity!();

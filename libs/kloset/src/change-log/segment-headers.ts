@@ -41,7 +41,8 @@ interface HeaderSource {
  * Reads the headers of all segments since a time, hour by hour in the order of their ids. Corrupt segments, and segments
  * written with a revoked key, are skipped. A recent segment is left out if its roll-up is not known to be damaged.
  *
- * A handle with a memo takes headers from indexes. See `withoutRedundantTimes` and `readActivity` for how those differ.
+ * A store handle with a memo takes headers from header indexes. See `withoutRedundantTimes` and `readActivity` for how
+ * such headers differ from the originals.
  *
  * @throws StorageError; the signal's reason
  */
@@ -73,7 +74,8 @@ export async function* readSegmentHeadersByHour(
     };
     if (indexes.length === 0 || corruptDigests.size > 0 || objects.some(({ id }) => newestIds.has(id)))
       return loadHourHeaders();
-    // A restore passes over a week of headers several times. An hour with skipped objects is read again each time.
+    // Cache each hour's result, because a restore iterates over a week of headers several times. An hour with skipped
+    // objects is read again each time.
     const key = `hour ${cluster.id} ${objects.map(({ id, size, modified }) => `${id} ${size} ${+modified}`).join()}`;
     const result = await readOnce(cluster.store, key, loadHourHeaders);
     if (result.skipped.length > 0) cluster.store.memo?.results.delete(key);

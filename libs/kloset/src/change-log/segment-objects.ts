@@ -75,7 +75,8 @@ export async function readHeaderBytes(
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
   const name = changeLogObjectName(cluster, id);
-  // A replay of the newest writes would otherwise read each of these small objects twice.
+  // A small recent segment is read whole and kept in memory. A replay of the newest writes would otherwise read it
+  // twice, for its header and for its rows.
   const cachedObject =
     isRecentId(id) && size <= FIRST_BYTES.recent
       ? holdObject(store, name, size, signal)

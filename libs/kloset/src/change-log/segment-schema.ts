@@ -36,7 +36,7 @@ export const descriptionSchema = z.object({
   to: revision,
   /** Pairs of a revision and a second since 1970: the last revision received in that second. Empty if the revisions were received late. */
   times: z.array(z.tuple([revision, count])),
-  /** The same information in milliseconds. See `encodeWriteTimes`. */
+  /** The same information as `times`, but in milliseconds. See `encodeWriteTimes`. */
   writeTimes: z.base64().optional(),
   /** For revisions that were received late: none of them was written before this time, in milliseconds since 1970. */
   notBefore: count.optional(),
@@ -44,7 +44,7 @@ export const descriptionSchema = z.object({
   clockError: count.optional(),
   /** CRC-32C of the first row of revision `after`. It links this segment to the data before it. */
   before: crc.optional(),
-  /** The checksum of the other rows of that revision. See `checksumLaterRows`. */
+  /** The checksum of all rows of revision `after` except the first. See `checksumLaterRows`. */
   beforeLaterRows: crc.optional(),
   /** The id of the segment that this one continues. It is absent if the follower started from a snapshot. */
   previous: z.string().optional(),
@@ -56,7 +56,7 @@ export const descriptionSchema = z.object({
   upToDateAt: count.optional(),
   /** A running follower stores its next segment by this time. It is absent in the last segment of a follower that was stopped. */
   nextRecordBy: count.optional(),
-  /** When the cluster was at the first revision, etcd had compacted it up to the second. */
+  /** A pair of the cluster's revision and the revision up to which etcd had compacted at that time. */
   compacted: z.tuple([revision, revision]).optional(),
   /** Retracts what other segments hold between these two revisions, because etcd had different data. Such a segment has no rows. */
   missed: z.tuple([revision, revision]).optional(),
@@ -74,7 +74,7 @@ export const headerSchema = descriptionSchema.extend({
   format: z.literal(1),
   /** The keyed hash of the first row of revision `to`, in hexadecimal. */
   last: z.string().optional(),
-  /** CRC-32C of the same row. */
+  /** CRC-32C of the first row of revision `to`. */
   lastCrc: crc.optional(),
   /** CRC-32C of the first row of each revision, as little-endian 32-bit numbers. A long segment with write times has none. */
   rowCrcs: z.base64().optional(),

@@ -14,7 +14,10 @@ import { type SegmentDescription } from './segment-schema.ts';
 import { putSegment } from './segment.ts';
 import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
 
-/** A batch lasts as long as the default interval, so that readers find as many objects as at that interval. */
+/**
+ * The period of recent segments that one roll-up covers. It equals the default segment interval, so that a shorter
+ * interval does not give readers more objects to read.
+ */
 const BATCH_MS = 60_000;
 const BATCH_BYTES = 8 * 1024 * 1024;
 /** A follower that has just started writes no index, because many of them may start at once. */

@@ -82,7 +82,7 @@ export async function putSegment(
   const multiRowRevisions = revisions.filter((each) => each.length > 2);
   const fields: z.infer<typeof headerSchema> = {
     format: 1,
-    // A copy passes a whole header. Parsing keeps only the description.
+    // When a segment is copied, the caller passes its whole header. Parsing keeps only the fields of the description.
     ...descriptionSchema.parse(description),
     last: lastRow && hashOfRow(ring.idKey(cluster, epoch), lastRow),
     lastCrc: lastRow && crc32c(lastRow),
@@ -157,7 +157,10 @@ function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
   return revisions;
 }
 
-/** Keeps a header small. In a longer segment, the write times show a rollback instead. */
+/**
+ * A segment with more revisions than this omits `rowCrcs` to keep its header small, if it has write times. Those then
+ * reveal a rollback instead.
+ */
 const MAX_ROW_CRCS = 256;
 
 function encodeRowCrcs(

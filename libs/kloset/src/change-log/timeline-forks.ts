@@ -5,7 +5,7 @@
  * memory, or objects that are unreadable. A rollback can therefore leave two histories under one number, and readers must not trust it.
  *
  * Invariants:
- * - Pieces that contradict each other never stay in one branch.
+ * - Pieces (snapshots and segments) that contradict each other never stay in one branch.
  * - A base snapshot and a revision identify one state. If two runs of segments continue one snapshot, the later one is kept.
  */
 import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
@@ -172,7 +172,10 @@ export async function separateForks(
     .filter((branch) => branch.snapshots.length > 0);
 }
 
-/** Backups that overlap have the same parent. Later backups compare etcd with only one of them, so their link says nothing about the others. */
+/**
+ * Returns the snapshots that share their parent with another snapshot, as concurrent backups do, and have no child. A
+ * later backup compares etcd with only one of the siblings, so its `linkedRevision` proves nothing about the others.
+ */
 function findOvertakenSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
   const children = Map.groupBy(snapshots, ({ parent }) => parent);
   return new Set(

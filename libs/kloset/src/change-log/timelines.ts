@@ -6,7 +6,8 @@
  *
  * Invariants:
  * - Every snapshot is in exactly one timeline, and every segment in at most one.
- * - Pieces with different cluster ids or recorded numbers are never in one timeline. Pieces with the same ones are separated too if they
+ * - Snapshots and segments with different cluster ids or recorded timeline numbers are never in one timeline. Those
+ *   with the same id and number are separated too if they
  *   contradict each other (see timeline-forks.ts).
  * - Objects from version 0.1 have no number. Their timeline is derived from their rows (see derived-timelines.ts). Number 1 continues
  *   the last derived timeline.
@@ -19,7 +20,7 @@ import { type SkippedObject } from './segment-headers.ts';
 import { type Branch, separateForks } from './timeline-forks.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 
-/** It has at least one snapshot. */
+/** One history of a cluster. A timeline has at least one snapshot. */
 export interface Timeline extends Branch {
   /** The recorded number, raised where necessary to keep the numbers of a list unique and ascending. */
   readonly number: number;

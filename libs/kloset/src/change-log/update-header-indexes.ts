@@ -18,7 +18,10 @@ import { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './lis
 import { readHeadersByObject } from './segment-headers.ts';
 import { listIds } from '../store/list-ids.ts';
 
-/** The periods that an index can cover. With these, a week takes at most 18 indexes, and the headers of the last quarter of an hour. */
+/**
+ * The periods that an index can cover. With these lengths, reading a week takes at most 18 indexes, plus the unindexed
+ * headers of the last 15 minutes.
+ */
 const PERIODS_MS = [1440, 360, 60, 15].map((minutes) => minutes * 60_000);
 export const SHORTEST_INDEX_MS = PERIODS_MS.at(-1)!;
 const DAY_MS = PERIODS_MS[0]!;
@@ -26,7 +29,10 @@ const DAY_MS = PERIODS_MS[0]!;
 const MIN_HEADERS = 10;
 const READS_AT_ONCE = 8;
 
-/** A follower combines earlier indexes, which saves it a day of reads. A prune reads the objects, so that it never repeats a wrong entry. */
+/**
+ * Where the entries of a new index come from. A follower combines earlier indexes, which saves it a day of reads. A
+ * prune reads the objects, so that it never repeats a wrong entry.
+ */
 type Source = 'indexes' | 'objects';
 
 /** Returns the longest period that includes a time and has ended. Periods begin at multiples of their length. */
@@ -111,7 +117,7 @@ async function writeIndexIfStale(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { period } = content;
-  // A rotated key may have been stolen, and a copy would ignore its indexes.
+  // Do not reuse indexes from an earlier key epoch. The old key may have been stolen, and a copy of the store would ignore them.
   const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(
     ({ epoch }) => epoch >= cluster.ring.epoch,
   );

@@ -5,7 +5,7 @@ import { type SegmentHeader } from './segment.ts';
 /** A revision had been written by this time, in milliseconds since 1970. The time is an upper bound. */
 export type WriteTime = readonly [revision: number, atMs: number];
 
-/** Keeps a header small. A busy segment gets a coarser resolution. */
+/** A segment with more write times than this records them at a coarser resolution, to keep its header small. */
 const MAX_ENTRIES = 512;
 
 /**

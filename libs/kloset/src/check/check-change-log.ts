@@ -56,7 +56,7 @@ export async function checkChangeLog(
   // Damage notes do not name change-log objects, so a repair reads them all.
   const readsAll =
     options.reads === 'noted' || (allObjects.length > 0 && (await mayHaveHole(check, snapshots)));
-  // The random part of an id spreads segments evenly, as a digest does.
+  // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const dueObjects = allObjects.filter(
     (each) => readsAll || deletedSegments.has(each) || check.isDue(getIdSuffix(each.id)),
   );
@@ -117,7 +117,10 @@ export async function checkChangeLog(
   return segmentsInDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
 }
 
-/** A share of the objects cannot show that one is missing. A check that reads a share therefore looks for holes in the indexed headers. */
+/**
+ * A partial check reads only some objects, which cannot reveal a missing segment. It therefore looks for holes in the
+ * indexed headers.
+ */
 async function mayHaveHole(
   { cluster, options: { reads, signal } }: ClusterCheck,
   snapshots: readonly SnapshotExtent[],
@@ -165,7 +168,7 @@ async function reportHolesAndGaps(
   const isUnchanged = listed.every((each) => names.has(getSegmentId(each.id)));
   for (const hole of isUnchanged ? holes : []) {
     const { id: nextId, previous } = hole.next;
-    // An object that exists has been reported as corrupt.
+    // If the preceding segment's object exists, it has already been reported as corrupt.
     if (previous !== undefined && names.has(previous)) continue;
     const object = changeLogObjectName(id, previous ?? nextId);
     const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${nextId} is missing.`;

@@ -263,7 +263,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
   }
   const { places, checkTable } = createTableChecker(check, cluster, claims);
   const { readData = false, reads = 'all' } = check.options;
-  // Verifying a chunk's rows needs its table, even if the table itself is not due.
+  // Verifying a chunk's rows needs its table, even if this partial check would otherwise skip the table.
   const isWanted = (table: string): boolean =>
     check.isDue(table) || (readData && claims.ofTable(table).some(({ digest }) => check.isDue(digest)));
   await checkDigests(check, 'table', checkTable, undefined, isWanted);
@@ -340,7 +340,10 @@ function countOrphans({ listing, needs, report, replacements }: ClusterCheck): v
   }
 }
 
-/** A backup detects missing objects by itself, and an object in a newer format may be intact. */
+/**
+ * The problems that get no damage note. A backup detects missing objects by itself, and an object in a newer format may
+ * be intact.
+ */
 const NOT_NOTED: ReadonlySet<ProblemKind> = new Set(['missing', 'deleted', 'newer-format']);
 
 /**

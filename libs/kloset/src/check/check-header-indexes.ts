@@ -14,7 +14,7 @@ import { type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
 /**
  * Checks header indexes, and verifies them against the headers that this check has read.
  *
- * @param digests of the entries that describe the intact objects, by id and size
+ * @param digests the digest that the index entry of each intact object must have, keyed by the object's id and size
  */
 export async function checkHeaderIndexes(
   check: ClusterCheck,

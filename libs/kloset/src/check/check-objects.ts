@@ -18,8 +18,8 @@ const TABLES_FROZEN =
   'some tables are in a cold storage class, where backups cannot read them: limit the lifecycle rules of the bucket to chunks, and move the tables back to a readable class';
 
 /**
- * Verifies the digests of all chunks or tables that exist or that a record needs. An object that is not due
- * is read only if the listing lacks it or shows the wrong size.
+ * Verifies the digests of all chunks or tables that exist or that a record needs. An object that `isDue` does not
+ * select is read only if the listing lacks it or shows the wrong size.
  *
  * @param onIntact called in order for each intact object that was read. An error that it throws becomes a
  * finding for the object
@@ -249,7 +249,7 @@ export function readSmallObject(
   return storage.get(name, undefined, { signal, maxBytes });
 }
 
-/** No note, configuration or mark may be larger. */
+/** The maximum size of a note, configuration or marker. */
 const MAX_SMALL_BYTES = 1024 * 1024;
 
 /**

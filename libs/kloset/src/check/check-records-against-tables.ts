@@ -82,8 +82,8 @@ export interface ChunkPlace {
 }
 
 /**
- * By chunk digest. A chunk has several entries if tables disagree about it; only the chunk itself can then
- * decide.
+ * The table sections that describe each chunk, by chunk digest. A chunk has several entries if tables disagree about
+ * it. Only reading the chunk then shows which table is right.
  */
 export type ChunkPlaces = ReadonlyMap<string, readonly ChunkPlace[]>;
 

@@ -176,9 +176,9 @@ export const EMPTY_SHARE: Share = { from: 0, width: 0 };
 
 /** The progress of partial checks around a cluster's ring. */
 export interface ReadProgress {
-  /** Where the next run begins. */
+  /** The position on the ring of digests at which the next check starts to read. */
   readonly next: number;
-  /** Newest first. Each run's arc ends where that of the next newer run begins. */
+  /** The recent checks, newest first. The digest range of each one ends where that of the next newer check begins. */
   readonly runs: readonly { readonly width: number; readonly time: string }[];
 }
 
@@ -206,7 +206,10 @@ export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress
   return { from: (day * width) % RING, width };
 }
 
-/** Sizes the arc so that a full round, plus one more interval, fits into the period. */
+/**
+ * Returns the width of the digest range that one check reads. Reading all objects, plus one more check interval, must
+ * fit into `allWithinMs`.
+ */
 function computeShareWidth(gap: number, allWithinMs: number): number {
   if (gap * 2 >= allWithinMs) return RING;
   return Math.ceil((RING * gap) / (allWithinMs - gap));
@@ -232,7 +235,7 @@ export function addShareToReadProgress(
   return { next: nextPosition, runs };
 }
 
-/** Returns the start of the last complete round, or undefined if no round is complete yet. */
+/** Returns the time since which checks have read the whole digest range, or undefined if they have not covered it yet. */
 export function findLastFullReadStart({ runs }: ReadProgress): string | undefined {
   const width = runs.reduce((sum, run) => sum + run.width, 0);
   return width < RING ? undefined : runs.at(-1)?.time;

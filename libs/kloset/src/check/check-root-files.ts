@@ -209,7 +209,8 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
 }
 
 /**
- * Revises the root file problems using the copies. A lost file that a copy has is reported as `copied`, and
+ * Revises the root file problems, using the backup copies of the root files in the cluster folders. A lost file that
+ * has such a copy is reported as `copied`, and
  * is restored on request.
  *
  * @param store the store id from `kloset.json` or a key, if known. Copies from other stores are ignored

@@ -109,7 +109,10 @@ export async function checkStore(
   };
 }
 
-/** Enables reading from older versions. The check has already reported each such object. */
+/**
+ * Setting `onRecovered` lets reads fall back to older object versions. This callback does nothing, because the check
+ * has already reported each such object.
+ */
 const ignoreRecovery = (): void => undefined;
 
 /**

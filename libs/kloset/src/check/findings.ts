@@ -54,7 +54,7 @@ const PROBLEM_BY_STORAGE_ERROR: Partial<Record<StorageErrorCode, ProblemKind>> =
   'storage.not-an-object': 'unreadable',
   'storage.io': 'unreadable',
   'storage.denied': 'unreadable',
-  // Only metadata gets here, moved by a lifecycle rule. Frozen chunks and tables are handled earlier.
+  // This applies only to metadata that a lifecycle rule has moved to cold storage. Frozen chunks and tables are handled earlier.
   'storage.frozen': 'unreadable',
 };
 

@@ -154,7 +154,7 @@ export function listDeletedSegments(cluster: string, removed: Survey['removed'])
   });
 }
 
-/** Lists the objects behind delete markers in a versioned bucket. Our own deletions leave none. */
+/** Lists the objects behind delete markers in a versioned bucket. Deletions by etcd-kloset leave no delete markers. */
 async function listDeletedObjects(
   { versions }: Storage,
   cluster: string | undefined,

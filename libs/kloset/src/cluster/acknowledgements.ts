@@ -1,7 +1,10 @@
 import { type Cluster } from './cluster-folder.ts';
 import { readMonitoringRecord, updateMonitoringRecord } from './monitoring-records.ts';
 
-/** Problems close by themselves long before this many newer ones are acknowledged. */
+/**
+ * The number of acknowledgements that are kept. Problems close by themselves long before this many newer ones are
+ * acknowledged.
+ */
 const MAX_TOKENS = 1000;
 
 /** The tokens of the cluster's problems that an operator has acknowledged. @throws StorageError */
@@ -22,7 +25,10 @@ function listTokens(record: unknown): string[] {
   return Array.isArray(tokens) ? tokens.filter((token) => typeof token === 'string') : [];
 }
 
-/** The token which confirms that a name now belongs to another cluster than it did at this snapshot. The next backup honours it. */
+/**
+ * Builds the acknowledgement token that confirms that the cluster name now refers to a different cluster than when this
+ * snapshot was taken. The next backup honours it.
+ */
 export function buildNewClusterConfirmation(snapshot: string): string {
   return `new-cluster/${snapshot}`;
 }

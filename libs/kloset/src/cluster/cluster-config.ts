@@ -176,7 +176,10 @@ async function readClusterName(cluster: Cluster): Promise<string | undefined> {
   return sources.length === 0 ? undefined : cluster.id;
 }
 
-/** Includes encrypted credentials and attachments in Base64. Compressed, the object must still fit {@link MAX_CONFIG_BYTES}. */
+/**
+ * The maximum size of a cluster definition as JSON, including encrypted credentials and attachments in Base64.
+ * Compressed, the object must still fit {@link MAX_CONFIG_BYTES}.
+ */
 export const MAX_DEFINITION_BYTES = 2 * 1024 * 1024;
 
 /** A cluster definition (how to reach the cluster and when to back it up) as read from the store. */

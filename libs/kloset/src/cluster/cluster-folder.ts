@@ -155,7 +155,10 @@ export function createListingBuilder(): {
   return { add: addObject, listing: buildListing };
 }
 
-/** Far above real sizes: a record of 10,000 chunks has 0.5 MB, or 10 MB if all chunks need a live map. */
+/**
+ * The size limit for a snapshot record. It is far above real sizes: a record of 10,000 chunks has 0.5 MB, or 10 MB if
+ * all chunks need a live map.
+ */
 export const MAX_RECORD_BYTES = 64 * 1024 * 1024;
 
 export const RECORD_BYTES: SizeRange = { usual: SMALL_BYTES, most: MAX_RECORD_BYTES };

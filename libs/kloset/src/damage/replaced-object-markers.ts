@@ -72,7 +72,8 @@ export async function putReplacement(
 }
 
 /**
- * Records that a lost object has no replacement. A keyless copy needs this, because a corrupt object can look
+ * Records that a lost object has no replacement. The `copy` command needs this marker when it runs without a key,
+ * because a corrupt object can look
  * intact in a listing.
  *
  * @throws `key.needs-keeper`; StorageError
@@ -90,7 +91,7 @@ function parseReplacement(marker: Marker): Replacement | undefined {
 }
 
 interface ReplacementOptions {
-  /** Read only the replacements of these objects, recursively. Default: all replacements. */
+  /** Read only the replacements of these objects, and the replacements of those replacements. Default: all replacements. */
   readonly needs?: readonly Pick<NeededObject, 'digest'>[] | undefined;
   /** Also return a replacement if the original is in cold storage and cannot be verified. Default: false. */
   readonly orFrozen?: boolean | undefined;

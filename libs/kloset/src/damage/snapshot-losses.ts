@@ -31,7 +31,7 @@ const schema = z.object({
   files: z.array(z.string()),
   /** The number of affected etcd keys whose names could be determined. */
   keys: count,
-  /** The first of those names, encrypted for the owner. */
+  /** The names of up to 1,000 affected etcd keys, encrypted for the owner. */
   names: z.object({ epoch: count, key: z.string(), sealed: z.string() }).optional(),
 });
 
@@ -90,7 +90,7 @@ export function withoutChunks(map: SnapshotMap, lostChunks: ReadonlySet<string>)
  *
  * @param map the snapshot's map, with replacement objects applied
  * @param lostChunks the digests of lost chunks that have no replacement
- * @param leftOf how many of the snapshot's rows a remaining chunk still has. Default: the count in the map
+ * @param countRemaining how many of the snapshot's rows a remaining chunk still has. Default: the count in the map
  * @returns undefined if the snapshot is complete
  */
 export function measureLoss(

@@ -79,7 +79,7 @@ export class ByteReader {
     return value;
   }
 
-  /** A view, not a copy. */
+  /** Returns the next `length` bytes as a view of the input, not a copy. */
   raw(length: number): Uint8Array {
     this.#requireBytes(length);
     const bytes = this.#bytes.subarray(this.#position, this.#position + length);

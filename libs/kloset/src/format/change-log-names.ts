@@ -10,7 +10,10 @@ export const INDEX_FOLDER = '0-index/';
 /** Sorts after both folders, and before all other ids. */
 export const BEFORE_ORDINARY_IDS = '0-z';
 
-/** All segments in a series have a time in this period after the time of the series. */
+/**
+ * The maximum duration of a series (a folder of recent segments). Each of its segments is dated less than this long
+ * after the timestamp in the series id.
+ */
 export const SERIES_MS = 3_600_000;
 export const MAX_BATCHES = 10_000;
 
@@ -25,7 +28,10 @@ export function isRecentId(id: string): boolean {
   return id.startsWith(RECENT_FOLDER);
 }
 
-/** A retraction's id shows what it is, so that no index can hide it. Those of earlier releases have ordinary ids. */
+/**
+ * The suffix of a retraction's id starts with these digits, so readers recognize it in a listing and no header index
+ * can hide it. Retractions from earlier releases have ordinary ids.
+ */
 const RETRACTION_DIGITS = 'ffff';
 
 export function newRetractionId(now: Date): string {
@@ -59,7 +65,7 @@ export function batchOfId(recentId: string): Batch {
 const SUFFIX_STEP = 0x9e3779b9;
 
 /**
- * Returns the last digits of a roll-up's id. A listing therefore shows which batches have a roll-up.
+ * Derives the suffix of a roll-up's id from its series and batch number. A listing therefore shows which batches have a roll-up.
  *
  * @param isLast whether the series has no later batch
  */

@@ -9,7 +9,10 @@ export const EPOCHS_PREFIX = 'epochs/';
 
 export const CLUSTERS_PREFIX = 'clusters/';
 
-/** The object with which a prune tests whether the store is full. It remains only if it is locked. */
+/**
+ * The object with which a prune tests whether the store is full. It stays in the store only if an object lock prevents
+ * its deletion.
+ */
 export const SPACE_PROBE = `${CLUSTERS_PREFIX}space-probe`;
 
 /**

@@ -1,7 +1,10 @@
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 
-/** A summary has 16 delimiters per attachment and a few hundred others, so 100,000 attachments fit. */
+/**
+ * The maximum number of `[`, `{`, `,` and `:` characters in JSON input. A snapshot summary has 16 such delimiters per
+ * attachment and a few hundred others, so 100,000 attachments fit.
+ */
 const MAX_DELIMITERS = 2_000_000;
 
 /** Shared, because thousands of small objects may be parsed in a row. */

@@ -139,7 +139,7 @@ function sortByRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
  */
 const MAX_SHARED_BYTES = 64 * 1024 * 1024;
 
-/** Holds all keys of a chunk in one buffer. One array per key would cause most of a restore's garbage. */
+/** Holds all keys of a chunk in one buffer. One array per key would cause most of the garbage collection work in a restore. */
 class ExpandedKeys {
   #bytes: Uint8Array;
   readonly #starts: Uint32Array;

@@ -56,7 +56,8 @@ export function countLiveRows({ live, rows }: Pick<RowChunk, 'live' | 'rows'>): 
 
 const VERSION = 1;
 /**
- * Far above any real chunk. Readers allocate memory from the declared row count before they read the table.
+ * The limit on a chunk's row count, far above that of any real chunk. It is needed because readers allocate memory from
+ * the declared row count before they read the table.
  */
 const MAX_CHUNK_ROWS = 1 << 20;
 

@@ -26,12 +26,18 @@ const databaseUsageSchema = z.object({
   bytes,
   bytesInUse: bytes,
   quotaBytes: bytes,
-  /** Estimated, with all versions of their keys. They are recorded only near the quota. */
+  /**
+   * The key prefixes that use the most space, with estimated sizes that include all versions of their keys. They are
+   * recorded only if the database is near its quota.
+   */
   largestPrefixes: z.array(z.object({ prefix: z.string(), bytes })).optional(),
 });
 export type DatabaseUsage = z.infer<typeof databaseUsageSchema>;
 
-/** etcd raises NOSPACE at its quota, and an operator needs time to free space. */
+/**
+ * Whether the database has reached 80% of its quota. etcd raises NOSPACE at the quota, and an operator needs time to
+ * free space.
+ */
 export function isNearQuota(database: DatabaseUsage | undefined): database is DatabaseUsage {
   return database !== undefined && database.bytes >= 0.8 * database.quotaBytes;
 }
@@ -81,7 +87,10 @@ export const summarySchema = z.object({
   compactRevision: revision,
   /** CRC-32C of the first row of the last revision. The change log must continue from this row. */
   lastRowCrc: count.optional(),
-  /** The checksum of the other rows of that revision, unless it is compacted. See `checksumLaterRows`. */
+  /**
+   * The checksum of all rows of the last revision except the first. Absent if that revision is compacted. See
+   * `checksumLaterRows`.
+   */
   laterRowsCrc: count.optional(),
   pageSize: bytes,
   rows: z.object({ total: count, new: count }),

@@ -89,7 +89,10 @@ export function formatUnsignedAnnouncementWarning(name: string): string {
 interface EpochCheck {
   /** The ids of the `epoch` markers in the cluster's listing. */
   readonly epochs: readonly string[];
-  /** A rotation marks only the clusters that exist. Before a cluster's first snapshot, the announcement of the store is read. */
+  /**
+   * A key rotation writes `epoch` markers only for existing clusters. A cluster's first backup therefore reads the
+   * store-wide announcement in `epochs/` instead.
+   */
   readonly isFirstSnapshot?: boolean | undefined;
   /** When the backup began. */
   readonly begun: Date;

@@ -82,7 +82,8 @@ export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: Named
 }
 
 /**
- * Derived from the store secret, which no credential contains. Only owners can therefore remove key files.
+ * The signing key is derived from the store secret, which no writer or maintenance key contains. Only owners can
+ * therefore remove key files.
  */
 function deriveRemovalKey({ storeSecret }: MasterBundle): Uint8Array {
   return deriveKey(storeSecret, 'owner-signature');

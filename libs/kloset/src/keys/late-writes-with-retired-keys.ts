@@ -50,7 +50,7 @@ export function detectLateArrival(
 
 interface TimelySnapshots {
   readonly ids: readonly string[];
-  /** Whether a snapshot with this kind of arrival may compete for being the latest. */
+  /** Whether a snapshot with this kind of arrival may be selected as the latest snapshot. */
   readonly counts: (lateArrival: LateArrival | undefined) => boolean;
   /** A warning for the user, if newer snapshots were excluded. */
   readonly doubt: string | undefined;

@@ -59,7 +59,8 @@ export function createMasterBundle(now: Date = new Date()): MasterBundle {
 /** Returns a bundle with one more epoch, which becomes the current one. */
 export function addEpoch(bundle: MasterBundle, now: Date = new Date()): MasterBundle {
   const nextEpoch = generateEpochKeys(bundle.current + 1, now);
-  // End the overlap of an earlier rotation, so that no epoch begins after its successor.
+  // An earlier rotation with an overlap period may have a start time in the future. Move that time to now, so that no
+  // epoch begins after its successor.
   const earlierEpochs = bundle.epochs.map((each) =>
     Date.parse(each.created) > +now ? { ...each, created: nextEpoch.created } : each,
   );

@@ -16,7 +16,7 @@ interface SecretText {
 /** The content of pipes that were peeked at, because a pipe can be read only once. */
 const peekedPipes = new Map<string, SecretText>();
 
-/** Secrets that are in no file, by the name that stands for them. */
+/** Secrets that exist only in memory, keyed by the placeholder that callers use as their file name. */
 const providedSecrets = new Map<string, SecretText>();
 
 /** Makes {@link readSecretFile} return this text for a name, for as long as the process runs. */

@@ -62,7 +62,8 @@ export async function* listNeededObjects(
     if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
     hasEpochs ||= parseKeyFileEpoch(info.name.slice(KEYS_PREFIX.length)) !== undefined;
   }
-  // Without the announcements, a revoked owner could pass forged keys to the other owners.
+  // The signed announcements of key epochs are needed too. Without them, a revoked owner could pass forged keys to the
+  // other owners.
   for await (const info of hasEpochs ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
     if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
   }

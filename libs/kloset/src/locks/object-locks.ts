@@ -18,7 +18,7 @@ import { type Store } from '../store/store.ts';
 /** The requests are small, and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
 
-/** Further objects are only counted. */
+/** The maximum number of object names in each list of a report. Further objects are only counted. */
 const MAX_NAMED = 20;
 
 interface LockOptions {
@@ -234,7 +234,8 @@ export async function extendLocks(
       recordFailure(lockedObject.needed.name, error);
     }
   });
-  // Credentials that may not list versions have extended only the current ones.
+  // Report a failure if the credentials lack permission to list versions, because then only the locks of the current
+  // versions were extended.
   await storage.versions
     ?.removed?.(KEYS_PREFIX, { signal, failIfDenied: true })
     .catch((error: unknown) => recordFailure('the older versions of deleted or overwritten objects', error));

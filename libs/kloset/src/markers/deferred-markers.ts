@@ -9,8 +9,9 @@ export function isStoreFull(error: unknown): boolean {
 }
 
 /**
- * Returns a store for `forget` and a following `prune`. If it is full, the markers of `forget` stay in memory, where
- * that prune reads them like any others. The prune writes those that are still needed after it has freed space.
+ * Wraps a store for a `forget` that is followed by a `prune`. If the store is full, the markers that `forget` writes
+ * are kept in memory, and the prune reads them as if they were stored. The prune writes those that are still needed
+ * after it has freed space.
  */
 export function deferMarkersIfFull(store: Store): Store {
   const { storage } = store;

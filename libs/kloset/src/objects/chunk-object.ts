@@ -36,7 +36,10 @@ const HEAD_BYTES = HEADER_BYTES + 1 + 16;
 const MAX_PLAIN = 1024 * 1024 * 1024;
 /** Enough for a million rows with keys of a few hundred bytes. */
 const MAX_INDEX = 256 * 1024 * 1024;
-/** Several chunks are decrypted at a time, and their encrypted bytes are in memory too. */
+/**
+ * The share of the heap that one decompressed chunk may use. Several chunks are decrypted at a time, and their
+ * encrypted bytes are in memory too.
+ */
 const HEAP_SHARE = 1 / 4;
 /** This size is always allowed. The largest real chunk holds the buckets other than `key`, at most 64 MiB. */
 const ALWAYS_ALLOWED_BYTES = 96 * 1024 * 1024;

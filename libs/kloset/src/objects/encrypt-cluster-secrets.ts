@@ -8,12 +8,15 @@ import { FORMAT_VERSION } from './header.ts';
 
 /** What the encryption of a cluster's etcd credentials depends on. */
 export interface CredentialsKey {
-  /** A writer's or an owner's: a maintenance key lacks the row id key. */
+  /**
+   * Must be the key ring of a writer or an owner, because the encryption key is derived from the row id key, which a
+   * maintenance key lacks.
+   */
   readonly ring: KeyRing;
   /** The cluster's id. */
   readonly cluster: string;
   readonly epoch: number;
-  /** Authenticated text: the credentials decrypt only with the same one. */
+  /** Additional authenticated data. Decryption succeeds only with the value that was used for encryption. */
   readonly boundTo: string;
   /** A second secret that is needed besides the store's key. */
   readonly extraSecret: string | undefined;
@@ -42,7 +45,10 @@ function buildEncryptionParams({
   };
 }
 
-/** An older release restores an encrypted attachment as it is stored, so its first line says what to do. */
+/**
+ * An older release restores an encrypted attachment as it is stored, so the attachment begins with this line, which
+ * tells the user to upgrade.
+ */
 const NOTICE = Buffer.from('This attachment is encrypted. Restore it with a newer release of etcd-kloset.\n');
 
 /**

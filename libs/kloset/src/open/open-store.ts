@@ -179,7 +179,7 @@ export async function openStore(
 }
 
 /**
- * If the copies are not accessible, returns none, so that the caller reports the error of `kloset.json`
+ * Returns an empty list if the copies of the root files are not accessible, so that the caller reports the error of `kloset.json`
  * itself.
  */
 async function tryFindRootCopies(

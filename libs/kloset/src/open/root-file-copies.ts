@@ -38,7 +38,8 @@ import { type Store } from '../store/store.ts';
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /**
- * Copies are renewed weekly. A lifecycle rule that deletes younger objects would destroy the store anyway.
+ * The copies of the root files (`kloset.json`, key files and epoch announcements) are renewed weekly. A lifecycle rule
+ * that deletes younger objects would destroy the store anyway.
  */
 const RENEWED_AFTER_MS = 7 * DAY_MS;
 
@@ -48,7 +49,7 @@ const TIMEOUT_MS = 30_000;
 /** The limit for all files in one copy, before base64 encoding. */
 const MAX_BYTES = MAX_ROOT_COPY_BYTES / 2;
 
-/** When a cluster has more copies than this, prune keeps only the newest two complete ones. */
+/** When a cluster's folder has more copies of the root files than this, prune keeps only the newest two complete ones. */
 const MAX_COPIES = 4;
 
 const READ_CONCURRENCY = 16;
@@ -56,8 +57,9 @@ const READ_CONCURRENCY = 16;
 const CLUSTER_CONCURRENCY = 8;
 
 /**
- * Renews the small files that every cluster's folder should have: the copy of the root files, and the idle flags. Every
- * backup and copy calls this. It needs no key, and storage errors only cause warnings.
+ * Renews the small files that every cluster's folder should have: the copy of `kloset.json` and the key files, and the
+ * idle flags (empty objects that prune deletes to announce its work in a full store). Every backup and every `copy`
+ * operation calls this. It needs no key, and storage errors only cause warnings.
  */
 export async function renewFolderFiles(
   folder: Pick<Cluster, 'store' | 'id'>,
@@ -106,7 +108,7 @@ export async function renewRootCopyIfDue(
 }
 
 /**
- * Writes a new copy into every cluster folder immediately. Use it after writing key files that cannot be
+ * Writes a new copy of the root files into every cluster folder immediately. Use it after writing key files that cannot be
  * recreated.
  */
 export async function writeRootCopies(store: Store, now: Date): Promise<void> {

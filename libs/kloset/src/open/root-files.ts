@@ -158,7 +158,8 @@ export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
 }
 
 /**
- * Returns the files that the copies have and the store lacks. Key files with a removal marker, in the store
+ * Returns the root files that are missing from the store but present in one of `copies`. Key files with a removal
+ * marker, in the store
  * or in a copy, are excluded.
  *
  * @param listedNames the names of the root files in the store
@@ -181,7 +182,7 @@ export function findLostRootFiles(
 }
 
 /**
- * Returns the newest readable copy from each of several clusters.
+ * Returns the newest readable copy of the root files from each of several clusters.
  *
  * @param expectedIds the expected store ids, if known. Copies from other stores are returned only if none match
  * @throws KlosetStoreError `store.not-a-store` if the copies belong to several stores; StorageError

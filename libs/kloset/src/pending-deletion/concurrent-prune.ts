@@ -96,7 +96,10 @@ interface ReusableObjects {
    */
   readonly since: Date;
   readonly listing: ClusterListing;
-  /** The exceptions: objects whose grace period may end sooner. See {@link protectFromPrune}. */
+  /**
+   * The objects that are not safe to reuse, because their deletion grace period may end before the record is written.
+   * See {@link protectFromPrune}.
+   */
   readonly expiring: readonly NeededObject[];
 }
 
@@ -144,7 +147,8 @@ export async function protectFromPrune(
   if (!expiring.some(({ digest }) => neededDigests.has(digest)))
     return isOld ? { since, listing, expiring } : before;
   const lists = await listDeletionLists(folder, options.signal);
-  // Protect all of them, so that the next copied snapshot does not have to wait again.
+  // Protect all expiring objects, even those that this record does not need, so that the next copied snapshot does not
+  // have to wait again.
   await restartGracePeriod(folder, expiring, since);
   await waitForRunningPrunes(folder, [...lists.values()], await readStoreClock(store), options);
   return { since, listing: await listClusterObjects(folder, options.signal), expiring: [] };
@@ -173,7 +177,8 @@ export async function listAfterCommit(
   const getDurationMs = (id: string): number => getArrivalMs(id) - +(since.get(id) ?? NaN);
   const isSafeBackup = (id: string): boolean => {
     if (options.backup === undefined || !(getDurationMs(id) <= backupMs / 2)) return false;
-    // Every prune that has missed the new record has seen the parent, and the backup's own objects are too young.
+    // A prune that did not see the new record still saw the parent snapshot, and so keeps the reused objects. The
+    // objects that the backup uploaded are too recent to be deleted.
     const { parent } = options.backup;
     return parent === undefined || getArrivalMs(parent) + settledMs <= getArrivalMs(id);
   };

@@ -4,8 +4,9 @@ import { buildUnsignedObject } from '../objects/signed-object.ts';
 import { encodeNeededObjects } from '../objects/snapshot-record.ts';
 
 /**
- * A full store accepts no deletion list, but it still deletes. A prune therefore announces its deletions there by
- * deleting an idle flag: one before it deletes records, and one before it deletes chunks and tables.
+ * In a full store, a prune cannot write a deletion list, but it can still delete objects. It therefore announces its
+ * deletions by deleting an idle flag, a small object that exists for this purpose: one before it deletes records, and
+ * one before it deletes chunks and tables.
  *
  * The flags are empty deletion lists with fixed ids, so that older versions tolerate them. A third one, the baseline,
  * is written after them and never deleted. It distinguishes a deleted flag from one that never existed, and a

@@ -68,7 +68,8 @@ export async function deleteForgottenRecords(
         (id) => deleteRecord(run, id, folder),
       );
       remainingIds = remainingIds.slice(DELETE_CONCURRENCY);
-      // Version 0.2.0 does not wait for an idle flag, so its pins are noticed as early as possible.
+      // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the markers again
+      // after each batch, to notice a pin by that version as early as possible.
       if (flagDeletedAt !== undefined && remainingIds.length > 0)
         remainingIds = await filterStillForgotten(run, remainingIds);
     }

@@ -34,7 +34,10 @@ import { refreshRecordsAndLists } from './read-records.ts';
 /** The size of a chunk. A backup that failed for lack of space has left less than this. */
 const PROBE_BYTES = 8 * 1024 * 1024;
 
-/** A flag that is rewritten when the baseline is this old is recognized, even if its time is rounded down. */
+/**
+ * The baseline object (see idle-flags.ts) must be this old before an idle flag is deleted. A rewritten flag is then
+ * recognizably newer than the baseline, even if the storage rounds its time down.
+ */
 const MIN_BASELINE_AGE_MS = 2 * FLAG_TOLERANCE_MS;
 
 /** Whether the store rejects a chunk for lack of space. False if that cannot be tested. */
@@ -131,7 +134,8 @@ export async function freeSpace(run: PruneRun, before: PruneListing, now: Date):
   while (remainingObjects.length > 0) {
     const announcedAt = await announceWithFlag(run, 'data');
     if (announcedAt === undefined) break;
-    // A listing is not atomic. One can miss both a new record and its parent, which another prune deletes meanwhile.
+    // List the records twice, because a listing is not atomic. A single listing can miss both a new record and its
+    // parent, if another prune deletes the parent meanwhile.
     await refreshRecordsAndLists(run);
     remainingObjects = await filterStillUnneeded(run, remainingObjects);
     const count = remainingObjects.length;
@@ -139,7 +143,8 @@ export async function freeSpace(run: PruneRun, before: PruneListing, now: Date):
       const batch = remainingObjects.splice(0, DELETE_CONCURRENCY);
       await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) => deleteObject(run, object));
       for (const { kind, digest } of batch) remainingListing[kind].delete(digest);
-      // Version 0.2.0 does not wait for an idle flag, so its copies are noticed as early as possible.
+      // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the records again
+      // after each batch, to notice a snapshot that this version copies as early as possible.
       if (remainingObjects.length > 0) remainingObjects = await filterStillUnneeded(run, remainingObjects);
     }
     if (remainingObjects.length > 0 && remainingObjects.length === count) throw tooSlowError(run.cluster);

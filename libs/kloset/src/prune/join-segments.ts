@@ -33,7 +33,7 @@ interface Covered {
  * - A single segment is deleted only if a validly signed joined object lists its id. Segments that arrive
  *   late are joined separately.
  * - That joined object must be at least an hour old, and the caller must first verify all of it with {@link
- *   isWhole}.
+ *   isJoinedObjectIntact}.
  *
  * @param listed the objects with segments, in the order of the segments' ids
  * @param now by the store's clock
@@ -159,7 +159,7 @@ async function writeJoinedObject(
   // A lone segment is merged only after a key rotation. It needs the signature to stay valid in a copy.
   const { ring } = cluster;
   const mayHaveOldKey = ring.epoch > 1 && !arrivedAfterEpochEnd(ring, ring.epoch - 1, listed[0]!.modified);
-  // A recent segment is always merged, because its folder costs every reader a listing.
+  // A recent segment is always merged, because every reader needs an extra list request as long as the segment's folder exists.
   const hasRecent = listed.some(({ id }) => isRecentId(id));
   if (listed.length === 1 && !mayHaveOldKey && !hasRecent) return;
   const bytes = listed.reduce((sum, { size }) => sum + size, 0);

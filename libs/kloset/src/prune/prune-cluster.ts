@@ -85,7 +85,10 @@ async function deleteAndScheduleObjects(run: PruneRun, folder: PruneListing, now
   await scheduleDeletions(run, folder);
 }
 
-/** Tests the store only if the answer matters, because the test uploads a whole chunk. */
+/**
+ * Whether the store is full and has objects that could be deleted before their grace period ends. Free space is tested
+ * only if such objects exist, because the test uploads a whole chunk.
+ */
 async function needsSpaceEarly(run: PruneRun, folder: PruneListing, now: Date): Promise<boolean> {
   const isWaiting = (object: NeededObject): boolean => !isGracePeriodOver(run, folder, object, now);
   if (run.options.dryRun || !listFreeableObjects(run, folder, folder, now).some(isWaiting)) return false;

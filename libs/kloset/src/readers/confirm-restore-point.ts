@@ -1,5 +1,5 @@
 /*
- * Keeps header indexes from deciding what a restore writes.
+ * Verifies header indexes against the objects that they describe, so that a wrong index cannot affect the restored data.
  *
  * Invariant: every object whose name dates it between the base snapshot and the restore point has been read itself, and so has every
  * segment that is replayed or that holds the hashes around the restore point.
@@ -30,8 +30,9 @@ interface ChosenPoint {
 }
 
 /**
- * Chooses a restore point with the help of indexes, and verifies them where the choice depends on them. After a difference or a refusal,
- * it chooses again without indexes. It also chooses again if a roll-up is corrupt, so that its recent segments take its place.
+ * Chooses a restore point with the help of indexes, and verifies them where the choice depends on them. If an index
+ * differs from the objects, or `choose` rejects the request, it chooses again without indexes. It also chooses again if
+ * a roll-up is corrupt, so that its recent segments take its place.
  *
  * @param store from `withRestoreMemo`. `choose` must read through it.
  * @param time the requested time, if there is one
@@ -82,7 +83,7 @@ async function confirmPoint(
       revision,
       await readSegmentsAfter(cluster, base, signal),
     );
-    // The replay needs these objects anyway, so one request serves both purposes.
+    // The replay needs these objects anyway, so one request per object serves both the verification and the replay.
     if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await holdSegments(cluster, replayed, signal);
     for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+parseIdTime(rows.object));
   }

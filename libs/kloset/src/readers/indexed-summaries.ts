@@ -1,4 +1,7 @@
-/* With a base snapshot every hour, a week has more records than a restore may read. The header indexes repeat their summaries. */
+/*
+ * With hourly base snapshots, a week has too many snapshot records for a restore to read one by one. The header indexes
+ * therefore contain copies of the records' summaries.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { readIndexesSince } from '../change-log/header-index.ts';
 import { type Cluster, readSummaryAndEpoch } from '../cluster/cluster-folder.ts';

@@ -7,7 +7,10 @@ import { ReadMemo } from '../store/read-memo.ts';
 import { type Store } from '../store/store.ts';
 import { readIndexedSummaries } from './indexed-summaries.ts';
 
-/** Drill reports share the folder with those of checks. */
+/**
+ * How many of the newest reports are searched for the last check report. Drill reports are in the same folder, so the
+ * newest report may not be from a check.
+ */
 const MAX_REPORTS_READ = 10;
 
 /** Returns a handle for one read-only operation that asks for the same headers several times. */
@@ -25,7 +28,10 @@ export function withRestoreMemo(store: Store): Store {
   return handle;
 }
 
-/** After a check has found a corrupt header or a wrong index, an index would contradict the objects. */
+/**
+ * Whether the last check found, or may have found, a corrupt segment header or a wrong header index. The indexes could
+ * then contradict the objects that they describe.
+ */
 async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
   const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
   const { found = [], problems = 0 } =

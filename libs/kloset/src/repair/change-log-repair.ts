@@ -75,7 +75,7 @@ export async function putLossRecord(
   { after, to }: RevisionSpan,
   { id, etcdCluster, timeline }: Pick<SegmentOutline, 'id' | 'etcdCluster' | 'timeline'>,
 ): Promise<void> {
-  // With the time of the next segment, the record is read and expires together with that one.
+  // Give the loss record the timestamp of the segment after the gap, so that both are read together and expire together.
   await putSegment(
     cluster,
     { etcdCluster, timeline, after: to, to, times: [], lost: [after, to] },

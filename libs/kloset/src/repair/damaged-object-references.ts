@@ -11,7 +11,7 @@ import {
 export interface Uses {
   /** Bytes of each damaged object. */
   readonly sizes: ReadonlyMap<string, number>;
-  /** The maps' claims about the sections of each damaged table. */
+  /** For each damaged table, what the snapshot maps record about each of its sections. */
   readonly claims: ReadonlyMap<string, ReadonlyMap<number, Claim>>;
   /** The damaged tables that belong to opaque snapshots. */
   readonly opaque: ReadonlySet<string>;

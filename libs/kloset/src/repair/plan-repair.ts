@@ -257,8 +257,8 @@ function isPartialReplacementChunk(replacement: Replacement): boolean {
 }
 
 /**
- * Returns the chunks that each rebuilt table describes. It omits chunks that were lost then, even if they are
- * back now.
+ * Returns the chunks that each rebuilt table describes. A rebuilt table omits the chunks that were lost when it was
+ * rebuilt, even if they have been restored since.
  */
 async function readRebuiltTables(
   cluster: Cluster,

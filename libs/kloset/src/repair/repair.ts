@@ -78,7 +78,8 @@ async function executeRepairStep(
       return putLossRecord(cluster, step.revisions, step.next);
     case 'remove':
       if (isJoinedId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
-      // An index that decrypts may still differ from the headers, and nothing depends on it.
+      // Delete a header index without confirming the damage. An index that decrypts may still differ from the segment
+      // headers, and nothing depends on it.
       if (isIndexId(digest)) await cluster.store.storage.delete(object);
       else await removeDamaged(cluster, object, getMaxObjectBytes(object));
   }

@@ -46,7 +46,8 @@ export function findAnomaly(
     const message = `${futureDatedSnapshot.id} is dated in the future: it was stored at ${futureDatedSnapshot.arrived.toISOString()}`;
     return { code: 'retention.wrong-time', message, snapshot: futureDatedSnapshot.id };
   }
-  // Extra base snapshots follow no schedule, and must not split one large loss of keys into small ones.
+  // Also check without the extra base snapshots that the follower takes. They follow no schedule, and could hide one
+  // large loss of keys by splitting it into small steps.
   const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBase(summary));
   return (
     findKeyCountDrop(oldestFirst, isNotYetAccepted) ??
@@ -151,7 +152,7 @@ const MIN_SAMPLES = 4;
  * @returns undefined if there are too few backups
  */
 export function estimateBackupInterval(oldestFirst: readonly SummarizedCandidate[]): number | undefined {
-  /** The last snapshot before each extra base snapshot that is not one itself. */
+  /** Maps each extra base snapshot to its nearest ancestor that is not an extra base snapshot. */
   const ancestors = new Map<string, string | undefined>();
   const skipExtraBases = (id: string | undefined): string | undefined =>
     id !== undefined && ancestors.has(id) ? ancestors.get(id) : id;

@@ -133,7 +133,8 @@ export async function findAlwaysKept(
   );
   addKeepReason(latestSnapshot?.id, 'newest');
   addKeepReason(present.findLast(({ worth }) => worth === 2)?.id, 'newest-proven');
-  // `status` judges the backup schedule by this snapshot.
+  // Also keep the newest verified snapshot that is not an extra base snapshot, because `status` uses it to check the
+  // backup schedule.
   addKeepReason(
     present.findLast(({ worth, summary }) => worth === 2 && !isExtraBase(summary))?.id,
     'newest-proven',

@@ -105,7 +105,10 @@ async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<D
   return indexByLocalClock === ids.length ? indexByLocalClock : findFirstIndexAfter((await now()).getTime());
 }
 
-/** Handles a snapshot that was dated ahead, but whose timestamp is in the past by now. */
+/**
+ * Chooses the latest snapshot when no timestamp is in the future. The last id may still come from a clock that ran
+ * ahead, so it is compared with the snapshot before it.
+ */
 async function chooseLatestPastDatedSnapshot(
   ids: readonly string[],
   readDated: LatestInput['read'],

@@ -10,7 +10,7 @@ export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
 export interface IndexClaim {
   /** The time in the name of the object that it describes. */
   readonly timeMs: number;
-  /** Reads the object itself. */
+  /** Reads the object itself, and returns whether it matches the index entry. */
   readonly isTrue: () => Promise<boolean>;
 }
 
@@ -20,7 +20,10 @@ export interface SummaryWithEpoch {
   readonly epoch: number;
 }
 
-/** A `Cluster`. That type and the functions that take it are declared in higher layers. */
+/**
+ * Has the same shape as `Cluster`, which cannot be imported here because that type and the functions that take it are
+ * declared in higher layers.
+ */
 interface ClusterHandle {
   readonly store: Store;
   readonly ring: KeyRing;

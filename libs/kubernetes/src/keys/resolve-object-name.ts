@@ -7,7 +7,7 @@ interface ResolveOptions {
   /** The key prefixes of the API servers, such as `/registry/`. */
   readonly prefixes: readonly string[];
   /**
-   * The custom resources of the cluster (see `customResourceOf`). Without this list, their names must include
+   * The custom resources of the cluster (see `parseCustomResource`). Without this list, their names must include
    * the group, as in `widgets.example.com/one`.
    */
   readonly customResources?: readonly Resource[];

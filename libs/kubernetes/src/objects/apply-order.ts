@@ -50,7 +50,7 @@ export function compareForApply(a: JsonObject, b: JsonObject): number {
 }
 
 /**
- * Returns the position in the same order as a number, for use in file names.
+ * Returns the object's position in the apply order as a number, for use in file names.
  * @returns `isLate` is true if the object depends on running workloads, or could block other objects from
  * being applied.
  */

@@ -42,7 +42,7 @@ const SECRET_BYTES = 32;
 interface NewApiKey {
   /** Shown once and never stored. */
   readonly token: string;
-  /** For the configuration. */
+  /** The hash of the token, which the configuration stores. */
   readonly hash: string;
 }
 

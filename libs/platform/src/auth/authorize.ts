@@ -13,7 +13,7 @@ export function maySeeCluster(principal: Principal, labels: Labels): boolean {
   return hasLabels(labels, principal.clusters);
 }
 
-/** Whether `labels` has all of `requiredLabels`; true when nothing is wanted. */
+/** Whether `labels` has all of `requiredLabels`; true if no labels are required. */
 export function hasLabels(labels: Labels, requiredLabels: Labels | undefined): boolean {
   return Object.entries(requiredLabels ?? {}).every(
     ([key, value]) => Object.hasOwn(labels, key) && labels[key] === value,

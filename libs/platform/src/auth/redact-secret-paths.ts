@@ -22,7 +22,7 @@ type SectionsWithSecrets = Pick<
 >;
 
 export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames {
-  // A reload replaces all sections that can change at once.
+  // Watching `clusters` is enough to detect a reload, because a reload replaces all reloadable sections together.
   const getRedactor = rebuildOnChange(
     () => config.clusters,
     () => buildSecretPathRedactor(config),

@@ -106,7 +106,7 @@ function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): St
   const { replicateTo, retention, retentionFor = [], maintenance } = store;
   return {
     name,
-    // A plain path, not a URL.
+    // A value without a URL scheme is a local path, and is made absolute.
     url: /^[a-z][a-z0-9+.-]+:/i.test(url)
       ? withCredentialParameters(url, { sftp, azblob }, absolute)
       : absolute(url),

@@ -43,7 +43,7 @@ export interface ClusterDefinition {
   readonly hostFiles?: string | undefined;
   /** Which credentials and attachments are stored, encrypted, beside the definition. */
   readonly storedSecrets?: StoredSecrets | undefined;
-  /** A client's own text, by which it recognizes the credentials that it sent. */
+  /** A tag that an API client chooses, so that it can later tell which version of the credentials is stored. */
   readonly credentialsTag?: string | undefined;
   /** Overrides the store's retention policy. Only the configuration file can set it. */
   readonly retention?: RetentionRules | undefined;
@@ -51,7 +51,7 @@ export interface ClusterDefinition {
   readonly origin: 'configuration' | 'store';
 }
 
-/** PEM files: absolute paths, or relative ones below `secrets.folder` where the origin is a store. */
+/** PEM files: absolute paths, or relative ones below `secrets.folder` for a cluster that was registered through the API. */
 export interface ClusterTls {
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
@@ -61,7 +61,7 @@ export interface ClusterTls {
   readonly insecureSkipVerify: boolean;
 }
 
-/** Without either of the two names, the password is among the stored credentials. */
+/** If neither `passwordFile` nor `passwordEnv` is set, the password comes from the cluster's stored credentials. */
 interface ClusterAuth {
   readonly user: string;
   /** The password is its first line. */

@@ -30,7 +30,7 @@ export function configurationJsonSchema(): JsonSchema {
   } as JsonSchema);
 }
 
-/** Keys, and indexes of lists. */
+/** The path to a value in the configuration, as a sequence of object keys and list indexes. */
 export type Path = readonly (string | number)[];
 
 /** The keys that the schema allows at a path. */

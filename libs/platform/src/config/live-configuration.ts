@@ -6,7 +6,7 @@ import { type Configuration } from './configuration.ts';
 type Listener = (before: Reloadable, after: Reloadable) => void;
 type Reloadable = Pick<Configuration, 'api' | 'clusters' | 'webhooks'>;
 
-/** These describe the file, not the services. */
+/** These properties describe the configuration file and are not settings, so a change to them needs no restart. */
 const NOT_SETTINGS: readonly string[] = ['file', 'isFileEmpty', 'unknownVariables', 'tolerated'];
 
 /** The configuration of a running process. API keys, OpenID groups, webhooks and clusters can be replaced; the rest is fixed. */
@@ -53,7 +53,8 @@ export class LiveConfiguration {
 
     const previousSettings = this.#current;
     const { openid } = previousSettings.api;
-    // Group names mean nothing at another provider.
+    // Drop all groups if the issuer changed. The old provider stays in use until a restart, and the new group names do
+    // not apply to it.
     const groups = next.api.openid?.issuer === openid?.issuer ? next.api.openid?.groups : undefined;
     const api = {
       ...previousSettings.api,

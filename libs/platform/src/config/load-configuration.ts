@@ -28,9 +28,10 @@ const DEFAULT_REDIS = 'redis://127.0.0.1:6379';
 const USUAL_FILES = ['etcd-kloset.yaml', '/etc/etcd-kloset/etcd-kloset.yaml'];
 
 /**
- * Reads the configuration file, once, at boot. Without one there are defaults, and what the environment says.
+ * Reads the configuration file, once, at boot. Without a file, the defaults and the environment variables apply.
  *
- * @param file else ETCD_KLOSET_CONFIG, else ./etcd-kloset.yaml or /etc/etcd-kloset/etcd-kloset.yaml if it is there
+ * @param file Default: ETCD_KLOSET_CONFIG, or else the first of ./etcd-kloset.yaml and
+ *   /etc/etcd-kloset/etcd-kloset.yaml that exists
  * @throws PlatformError `config.not-found`, `config.unreadable`; `config.invalid`, with all mistakes at once
  */
 export function loadConfiguration(

@@ -17,7 +17,7 @@ export interface Principal {
   readonly name: string;
   /** One role, or several that add up. */
   readonly role: Role | readonly Role[];
-  /** Only clusters with all of these labels; all clusters when there is none. */
+  /** Limits access to the clusters that have all of these labels. If undefined, all clusters are accessible. */
   readonly clusters: Readonly<Record<string, string>> | undefined;
   /**
    * The subfolder of `secrets.folder` for the files of clusters that it registers. If undefined, the whole

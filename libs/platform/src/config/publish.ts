@@ -1,5 +1,5 @@
 /**
- * Writes what others have of the configuration's schema: docs/etcd-kloset.schema.json, the tables in
+ * Regenerates the files that are derived from the configuration's schema: docs/etcd-kloset.schema.json, the tables in
  * docs/reference/configuration.md, and the schema of the chart's values.
  *
  *   npx node libs/platform/src/config/publish.ts

@@ -2,7 +2,10 @@ import { formatDuration } from '@etcd-kloset/timing';
 import { CronExpressionParser } from 'cron-parser';
 import { type ClusterDefinition } from './cluster-definition.ts';
 
-/** Enough to see the weekend of a schedule that runs hourly on workdays. */
+/**
+ * The number of upcoming runs that are examined. It is enough to include the weekend gap of a schedule that runs hourly
+ * on workdays.
+ */
 const RUNS_CHECKED = 130;
 
 /**

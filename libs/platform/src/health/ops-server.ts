@@ -17,7 +17,7 @@ interface OpsServerOptions {
   readonly health: HealthRegistry;
   readonly telemetry: Pick<Telemetry, 'metricsText'>;
   readonly log: Logger;
-  /** Port 0 takes one that is free. */
+  /** Port 0 selects any free port. */
   readonly listen: ListenConfig;
 }
 

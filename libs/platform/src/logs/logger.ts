@@ -41,7 +41,10 @@ interface LoggerOptions {
   readonly destination?: DestinationStream;
 }
 
-/** One JSON object a line: `level`, `time` (RFC 3339), `service`, `msg`, `trace_id` and `span_id` of the active span, fields. */
+/**
+ * Creates a logger that writes one JSON object per line, with these keys: `level`, `time` (RFC 3339), `service`, `msg`,
+ * `trace_id` and `span_id` of the active span, and the caller's fields.
+ */
 export function createLogger({ service, level = 'info', destination }: LoggerOptions): Logger {
   const lines = pino(
     {

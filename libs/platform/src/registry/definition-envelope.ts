@@ -17,7 +17,7 @@ import { buildDefinitionForOlderReleases } from './definition-for-older-releases
 import { type RegistryEntry } from './registry-cache.ts';
 
 /**
- * The format of a definition in the store and in Redis: its JSON text, and proofs of who wrote it.
+ * The format of a definition in the store and in Redis: its JSON text, and the MACs and signature that authenticate its author.
  *
  * A definition decides where a password is sent, and both a single-cluster key and any Redis client can write
  * one. The services therefore require a MAC from a store-wide key, unless they only have a single-cluster key
@@ -40,7 +40,7 @@ const envelopeSchema = z.object({
 
 /**
  * With `full`, the outer envelope holds only a fallback for older releases (see `buildDefinitionForOlderReleases`), and `full` holds the
- * definition. Each of the two has its own proofs.
+ * definition. Each of the two has its own MACs and signature.
  */
 const storedSchema = envelopeSchema.extend({ full: envelopeSchema.optional() });
 
@@ -70,7 +70,7 @@ function readEnvelope(rawEnvelope: unknown): Envelope | undefined {
   return storedEnvelope?.full ?? storedEnvelope;
 }
 
-/** The API's signature, and the number of the configuration that the definition will have. */
+/** The API's signing key, and the version number that the definition will have in the store. */
 interface Signing {
   readonly key: KeyObject;
   readonly number: number;
@@ -183,7 +183,7 @@ export function readUnverifiedDefinition(rawEnvelope: unknown): unknown {
   return envelope === undefined ? undefined : tryParseJson(envelope.text);
 }
 
-/** The labels that it gives its cluster. */
+/** The cluster labels in a definition, read without verifying the definition. */
 export function readLabels(rawEnvelope: unknown): Labels | undefined {
   return z.object({ labels: labelsSchema }).safeParse(readUnverifiedDefinition(rawEnvelope)).data?.labels;
 }
@@ -246,8 +246,9 @@ function toSignedBytes({ store, name, number, text, secretsFolder }: SignedField
 }
 
 /**
- * Whether a definition has a higher number than it was signed for because a backup rewrote it in place of a
- * corrupt one. A replay looks different: a removal or another signed definition lies between the two numbers.
+ * Whether a backup wrote this definition again to replace a corrupt version, which explains why its version number is
+ * higher than the signed one. In a replay attack, by contrast, a removal or another signed definition lies between the
+ * two version numbers.
  */
 export async function isRewrittenByBackup(
   cluster: Cluster,

@@ -1,7 +1,10 @@
 import { type StoredDefinitionInput } from '../config/definition-schema.ts';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 
-/** No such file exists. An older worker fails with a retryable error that names it, and a newer worker takes the retry. */
+/**
+ * The name of a file that deliberately does not exist. An older worker fails with a retryable error that names it, and
+ * a newer worker takes the retry.
+ */
 const PLACEHOLDER = 'stored-credentials-need-a-newer-release';
 
 /**

@@ -56,7 +56,7 @@ export function parseSigningKey(pem: string): KeyObject {
   return requireEd25519(() => createPrivateKey(normalizePem(pem)));
 }
 
-/** A new pair, as PEM. */
+/** Generates an Ed25519 key pair for signing cluster definitions, in PEM form. */
 export function newDefinitionKeys(): { readonly signingKey: string; readonly publicKey: string } {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   return {
@@ -86,7 +86,8 @@ function badKeyError(message: string): PlatformError {
 }
 
 /**
- * Orders reach the maintenance worker through Redis. Access to Redis and a writer key must not be enough to
+ * An order is a request from the API to the maintenance worker, sent through Redis. Access to Redis and a writer key
+ * must not be enough to
  * unpin a snapshot or accept a history, so only the API's own signature counts.
  */
 

@@ -23,7 +23,10 @@ export function parseDefinition(input: unknown, author: Author = {}): ClusterDef
   return parseDefinitionWithSchema(storedDefinitionSchema, input, author);
 }
 
-/** Checks a request in the same way. The result has none of its credentials and attachments. */
+/**
+ * Validates an API request as `parseDefinition` validates a stored definition. The result omits the request's
+ * credentials and attachments.
+ */
 export function parseDefinitionFromRequest(request: ClusterRequest, author: Author = {}): ClusterDefinition {
   return parseDefinitionWithSchema(clusterRequestSchema, request, author);
 }

@@ -7,7 +7,7 @@ import { type Labels } from '../auth/authorize.ts';
 export interface RegistryEntry {
   readonly store: string;
   readonly name: string;
-  /** The number of the configuration in the store. */
+  /** The definition's version number in the store. */
   readonly version: number;
   /** Undefined for a removed cluster. The tombstone is kept, so that an older copy cannot revive it. */
   readonly sealed: unknown;
@@ -20,7 +20,7 @@ export interface RegistryEntry {
 
 const copySchema = z.object({ version: z.number().int().nonnegative(), sealed: z.unknown().optional() });
 
-/** Names of stores have no slash. */
+/** The entry's field name in the Redis hash. It is unambiguous, because store names contain no slash. */
 export function toCacheField({ store, name }: Pick<RegistryEntry, 'store' | 'name'>): string {
   return `${store}/${name}`;
 }

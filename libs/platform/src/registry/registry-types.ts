@@ -9,7 +9,10 @@ import { type DefinitionKeys } from './definition-signing-keys.ts';
 import { type EncryptedAttachment } from './secrets-cipher.ts';
 
 export interface RegisteredCluster extends ClusterDefinition {
-  /** Counts the changes of a definition in a store; 0 for one of the configuration file. */
+  /**
+   * The definition's version number in its store, which grows with each change. It is 0 for a cluster in the
+   * configuration file.
+   */
   readonly version: number;
   /** The subfolder of `secrets.folder` to which its files are limited. If undefined, the whole folder. */
   readonly secretsFolder?: string | undefined;
@@ -77,18 +80,21 @@ export interface ClusterRegistry {
    */
   list(): Promise<RegisteredCluster[]>;
   /**
-   * Writes the definition to its store, then to Redis. What resolves is in the store.
+   * Writes the definition to its store, then to Redis. Once the promise resolves, the definition is in the store.
    *
    * @param definition checked here by `clusterRequestSchema`, and by the rules for definitions in stores. Stored
    *   credentials and attachments that it omits are kept
-   * @param author names no file outside of their folder
+   * @param author the definition may only name files inside this author's secrets folder
    * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `cluster.in-configuration`, `cluster.exists`, `cluster.conflict`,
    *   `cluster.unknown`, `cluster.other-store`, `store.unknown`, `definitions.no-key`; what opening the store throws
    */
   save(definition: ClusterRequest, expected?: Expected, author?: Author): Promise<RegisteredCluster>;
-  /** Its backups stay in the store. @throws as {@link save} */
+  /** Removes a registered cluster's definition. The cluster's backups stay in the store. @throws as {@link save} */
   remove(name: string, expected?: number): Promise<void>;
-  /** The labels that a cluster had before it was removed, as far as this process has read its store since. */
+  /**
+   * The labels that a removed cluster last had. They are known only if this process removed the cluster or has read its
+   * store since.
+   */
   formerLabels(name: string): Labels | undefined;
   /**
    * Rebuilds the Redis cache from all stores. An unreadable store keeps its cached entries and is reported as
@@ -97,7 +103,7 @@ export interface ClusterRegistry {
   rebuild(): Promise<RegistryProblem[]>;
   /** Whether this process has learned all definitions of a store, from the store or from Redis. */
   isRead(store: string): boolean;
-  /** As of the last rebuild. */
+  /** The problems with stored definitions, as of the last rebuild. */
   problems(): readonly RegistryProblem[];
 }
 

@@ -41,7 +41,7 @@ const TIMEOUT_MS = 1000;
 
 /** The stores whose definitions are not completely in Redis. */
 interface Missing {
-  /** Never read into this Redis. */
+  /** Stores whose definitions have never been cached in this Redis. */
   readonly unread: readonly string[];
   /**
    * Redis lacks versions that this process knows, because it lost recent writes or the store was restored.

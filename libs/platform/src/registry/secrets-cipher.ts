@@ -160,7 +160,10 @@ export class SecretsCipher {
   }
 }
 
-/** The payload is outside the signature, which covers its digests. */
+/**
+ * Returns one ciphertext from the payload after checking its SHA-256. The definition's signature covers these digests,
+ * but not the payload itself.
+ */
 function readVerifiedSecret(definition: ClusterDefinition, payload: SecretsPayload, sha256: string): Buffer {
   const bytes = Buffer.from(payload[sha256] ?? '', 'base64');
   if (hash('sha256', bytes, 'hex') === sha256) return bytes;

@@ -15,7 +15,7 @@ import { type SecretsCipher } from './secrets-cipher.ts';
 
 /** Everything that is written to a store for one change of a cluster. */
 export interface PreparedDefinition {
-  /** What is signed. It contains no secret. */
+  /** The definition to sign. It contains no secret. */
   readonly input: StoredDefinitionInput;
   readonly fallback: StoredDefinitionInput | undefined;
   readonly payload: SecretsPayload | undefined;
@@ -50,7 +50,7 @@ export async function splitDefinitionAndEncryptSecrets(
       : cipher.encryptAttachments(definition, files ?? []);
   const { storedSecrets, payload } = cipher.buildEncryptedPayload(definition, credentials, attachments);
   const input = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
-  // Some rules concern the combination with kept attachments.
+  // Validate again, because some rules also involve the attachments that were kept from the previous definition.
   parseDefinition(input, author);
   return {
     input,

@@ -15,7 +15,7 @@ import { type CachedEntry, encodeEntry, type RegistryCache, type RegistryEntry }
 import { type KnownDefinitions } from './verified-definitions.ts';
 import { readLabels, withoutPayload } from './definition-envelope.ts';
 
-/** Requests to a store at a time. */
+/** The maximum number of concurrent requests to a store. */
 const AT_A_TIME = 8;
 
 /**

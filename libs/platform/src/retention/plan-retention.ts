@@ -32,7 +32,8 @@ interface Context {
  *
  * Invariants:
  * - A snapshot is kept while a replication target lacks it and would keep it.
- * - The targets themselves are listed for that, never Redis. If one is unavailable, planning fails.
+ * - A target's snapshots are listed from the target store itself, never taken from Redis. If a target is unavailable,
+ *   planning fails.
  * - The policy is selected by the labels of the definition, never by those of snapshots.
  *
  * @param definition undefined for a cluster without one
@@ -92,7 +93,7 @@ async function findPendingReplication(
       signal,
     })) {
       const { id } = parseObjectName(name);
-      // Its proof cannot be read without a key.
+      // The target is opened without a key, so the snapshot's proof cannot be read and it counts as unverified.
       targetSnapshots.set(id, { id, time: parseIdTime(id), arrived: modified, worth: 1 });
     }
     const missingIds = expiringIds.filter((id) => !targetSnapshots.has(id));

@@ -55,7 +55,7 @@ export interface Stop {
   ask(): void;
 }
 
-/** @param drainMs between `asked` and `now` */
+/** @param drainMs the drain timeout: the delay from aborting the `asked` signal to aborting the `now` signal */
 export function createShutdownController(drainMs: number): Stop {
   const stopRequest = new AbortController();
   const now = new AbortController();

@@ -41,7 +41,7 @@ interface ReachOptions {
   readonly signal?: AbortSignal;
 }
 
-/** A configuration can have hundreds of clusters. */
+/** Concurrency is limited, because a configuration can have hundreds of clusters. */
 const AT_ONCE = 16;
 /** The timeout of each test. */
 const TIMEOUT_MS = 15_000;
@@ -92,7 +92,10 @@ export async function checkDependencies(
   }
 }
 
-/** An unreachable default Redis is only a warning, because `npm start` runs its own. */
+/**
+ * Warns and returns true if the result is an unreachable Redis at the default URL. That is not an error, because `npm
+ * start` runs its own Redis.
+ */
 function isMissingDefaultRedis(
   { kind, error }: DependencyResult,
   { redis }: Configuration,

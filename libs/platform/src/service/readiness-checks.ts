@@ -102,7 +102,7 @@ function withReplicationSources(
 /** Checks that Redis answers, accepts writes, and is configured not to lose jobs. */
 function createRedisCheck(redis: RedisHandle, allowNoPersistence: boolean): HealthCheck {
   return async () => {
-    // A command would wait for Redis to come back.
+    // Check the connection state first, because a command would block until Redis is available again.
     if (redis.client.status !== 'ready') {
       throw new JobsError('redis.unreachable', 'Redis does not answer.', { retryable: true });
     }

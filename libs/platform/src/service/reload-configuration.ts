@@ -39,7 +39,7 @@ export function reloadOnChange(
 
   async function reloadIfChanged(isRequested: boolean): Promise<void> {
     const version = await readFileFingerprint(config.file);
-    // A file that is still being written can be valid and lack half of the clusters.
+    // Wait until the file is the same in two polls, because a partly written file can be valid yet lack half of the clusters.
     const isSettled = version === seenVersion;
     seenVersion = version;
     if (version === undefined) {

@@ -17,7 +17,7 @@ import { requireUsableConfigurationFile, logStartup } from './startup-checks.ts'
 import { withoutSecrets } from '../logs/redact.ts';
 
 interface RunOptions {
-  /** Without the program's name. Default: the process's. */
+  /** The command-line arguments, without the program's name. Default: those of `process.argv`. */
   readonly argv?: readonly string[];
   /** Default: the process's. */
   readonly env?: NodeJS.ProcessEnv;

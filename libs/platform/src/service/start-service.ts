@@ -153,12 +153,12 @@ async function probeRedis({ config, log, redis }: Pick<Boot, 'config' | 'log' | 
   }
 }
 
-/** Startup does not wait longer for a store. Its first copy checks the keys instead. */
+/** How long startup waits for a store. The keys of a slower store are checked when the first snapshot is replicated. */
 const TIMEOUT_MS = 5000;
 
 /**
  * Refuses to start if a replication target has other keys than its source, because the copies could not be
- * decrypted. Unavailable stores are checked by their first copy.
+ * decrypted. An unavailable store is checked later, when the first snapshot is replicated.
  *
  * @throws PlatformError `store.other-keys`
  */
@@ -192,7 +192,7 @@ export async function requireSameKeys({
   }
 }
 
-/** Whether the service plans or makes copies. */
+/** Whether the service plans or performs the replication of snapshots between stores. */
 function usesReplication(service: ServiceName): boolean {
   return service === 'api' || service === 'storage-writer' || service === 'embedded';
 }

@@ -20,7 +20,10 @@ export interface FullStore {
   readonly bytes: number;
 }
 
-/** Every failed probe renews the marker. It expires only if no storage writer probes the store. */
+/**
+ * The lifetime of the Redis key that marks a store as full. Every failed test write renews the key, so it expires only
+ * if no storage writer tests the store.
+ */
 const MARKER_MS = 15 * 60_000;
 const MIN_PROBE_BYTES = 256 * 1024;
 

@@ -101,7 +101,7 @@ export function createReopeningStorage(
         await Promise.allSettled(underWay);
         const lastOpening = storagePromise;
         storagePromise = openedStorage = undefined;
-        // One that cannot be opened needs no closing.
+        // A storage that failed to open does not need to be closed.
         const storage = await lastOpening?.catch(() => undefined);
         await storage?.close();
       },

@@ -85,7 +85,7 @@ export function defineGauge<const Labels extends readonly string[]>(
   return { kind: 'gauge', name, labels, help };
 }
 
-/** @param buckets upper bounds, in the unit of the name. */
+/** @param buckets the upper bounds of the buckets, in the unit that the metric's name ends in. */
 export function defineHistogram<const Labels extends readonly string[]>(
   name: `${string}_seconds`,
   labels: Labels,

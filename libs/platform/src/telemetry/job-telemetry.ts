@@ -21,7 +21,7 @@ import { withoutSecrets } from '../logs/redact.ts';
 import { type Logger, withLogFields } from '../logs/logger.ts';
 import { failSpan } from './spans.ts';
 
-/** Only this many chunks of an attempt join its trace, which would otherwise grow too large. */
+/** Only this many chunk jobs are included in the trace of a backup attempt, which would otherwise grow too large. */
 export const CHUNKS_IN_TRACE = 32;
 
 /**

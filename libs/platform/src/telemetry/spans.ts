@@ -46,7 +46,7 @@ export function errorCode(error: unknown): string {
   return isKlosetError(error) ? error.code : 'unexpected';
 }
 
-/** W3C trace context of what runs now, such as for an event; undefined when nothing is traced. */
+/** The W3C `traceparent` header of the active span, for example to attach to an event. Undefined if no span is active. */
 export function getActiveTraceparent(): string | undefined {
   if (trace.getActiveSpan() === undefined) return undefined;
   const carrier: Record<string, string> = {};

@@ -12,7 +12,7 @@ interface BackgroundOptions {
   /** For the log. */
   readonly name: string;
   readonly log: Logger;
-  /** Between the end of one round and the next. */
+  /** The pause between the end of one round and the start of the next. */
   readonly everyMs: number;
 }
 
@@ -94,7 +94,7 @@ export async function runWithCancellationCheck<Result>(
   const stop = new AbortController();
   let isPolling = false;
   const pollForCancellation = async (): Promise<void> => {
-    // While Redis is unavailable, only one check waits for it.
+    // Skip this poll if the previous one is still running, so that checks do not pile up while Redis is unavailable.
     if (isPolling) return;
     isPolling = true;
     try {

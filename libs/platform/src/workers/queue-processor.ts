@@ -68,7 +68,8 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
 export function monitorWorker({ health, metrics, stop }: Boot, worker: Worker): () => void {
   const { name: queue } = worker;
   worker.on('active', (job: Job) => {
-    // Retries and steps after child jobs did not wait for a free worker.
+    // Measure only a job's first start. For a retry, or a job that resumes after its child jobs, the elapsed time was
+    // not spent waiting for a free worker.
     if (job.attemptsStarted > 1 || job.processedOn === undefined) return;
     const dueAt = job.timestamp + (job.opts.delay ?? 0);
     metrics.jobWait.record(Math.max(0, job.processedOn - dueAt) / 1000, { queue });

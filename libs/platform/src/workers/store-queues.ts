@@ -40,7 +40,7 @@ export function openPerStoreQueues<Name extends QueueName>(
   };
 }
 
-/** A snapshot that has just come into a store. */
+/** A snapshot that has just been written to a store. */
 export interface ArrivedSnapshot {
   readonly store: string;
   readonly cluster: string;
@@ -94,7 +94,7 @@ export function openCopyQueues({
   };
 }
 
-/** What the configuration allows the staging area to hold. */
+/** Returns the configured size limits and expiry of the Redis staging area. */
 export function getStagingLimits({ limits }: Pick<Configuration, 'limits'>): StagingLimits {
   return {
     totalBytes: limits.stagingBytes,

@@ -32,7 +32,8 @@ export async function checkBackups(
       .slice(-NEWEST)
       .reverse()) {
       const { etcd, time, proof, attachments } = await readSummary(cluster, id);
-      // Only the chart encrypts host files before it attaches them.
+      // Only the Helm chart encrypts host files before it attaches them, so such an attachment shows that the chart
+      // made the backup.
       isBackedUpByChart ||= attachments.some(
         ({ wholePath, encrypted }) => wholePath === true && encrypted === true,
       );

@@ -6,7 +6,10 @@ import { suggestForSameHosts } from './commands.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
 
-/** The participants are read when the failure happens, so one call covers all later steps. */
+/**
+ * Registers the text to print if the recovery fails later. The text is built from the hosts' journals at the time of
+ * the failure, so one call covers all later steps.
+ */
 export function adviseOnRecoveryFailure(
   session: Session,
   participants: readonly Participant[],

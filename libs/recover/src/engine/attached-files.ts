@@ -17,7 +17,7 @@ import {
 import { type Host } from './hosts.ts';
 import { type Session } from './session.ts';
 
-/** The files of one control-plane host, as a snapshot has them attached. */
+/** The files of one control-plane host that are attached to a snapshot. */
 export interface HostFileSet {
   readonly summary: OpenedSnapshot['summary'];
   readonly files: readonly AttachedFile[];
@@ -45,7 +45,7 @@ export class AttachedFiles {
 
   /**
    * Returns the host files of the restore point's snapshot. If it has none, as after a remote backup or `--from-member`,
-   * it returns those of the newest snapshot that has, or of the newest earlier one.
+   * it uses the newest snapshot that has host files. With the fallback `earlier`, only older snapshots are considered.
    */
   readHostFiles(fallback: 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
     const key = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary) ? 'own' : fallback;
@@ -54,7 +54,7 @@ export class AttachedFiles {
   }
 
   /**
-   * Returns the member that a blank host will have.
+   * Plans the etcd member and the node setup for a blank host (one without etcd), from the host files in a snapshot.
    *
    * @param oldAddresses the addresses of old members that no other host has
    * @throws RecoverError `recover.no-member`

@@ -32,7 +32,7 @@ export interface OldMembers {
 }
 
 /**
- * @param snapshot undefined if there is none of the hosts' own cluster
+ * @param snapshot undefined if there is no snapshot of the cluster that the hosts belong to
  * @param before the journal of this host's previous recovery
  */
 export async function findOldMembers(
@@ -96,14 +96,16 @@ export async function findOldMembers(
  */
 export async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
   const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
-  // A file has no raft log that could correct a stale learner flag, and leaving a voter out is worse than promoting a learner.
+  // Treat all members as voters. A snapshot has no raft log that could correct a stale learner flag, and leaving a
+  // voter out is worse than promoting a learner.
   return members.every(({ name }) => name !== '')
     ? members.map((member) => ({ ...member, learner: false }))
     : [];
 }
 
 function listJournalMembers(journal: Journal): readonly KnownMember[] {
-  // After an undo, the data knows its members again, and the undone plan may have been another cluster's.
+  // Ignore an undone recovery: the old database is back and lists the members, and the undone plan may have been for
+  // another cluster.
   if (journal.state === 'undone') return [];
   const plannedMembers = journal.plan === undefined ? [] : [...parseJournalPlan(journal).members];
   return [
@@ -188,7 +190,10 @@ export function listMembersOfHosts(
   );
 }
 
-/** Without SSH, the members come from a plan or from the old cluster. @throws RecoverError `recover.other-plan` */
+/**
+ * Requires this host's member to be in the new cluster. Without SSH it can be missing, because the member list comes
+ * from a plan or from the old cluster. @throws RecoverError `recover.other-plan`
+ */
 export function requireMemberInPlan(
   members: InitialCluster,
   { name, peerUrls }: RecoverableMember,

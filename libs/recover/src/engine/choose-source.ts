@@ -150,7 +150,10 @@ export function describeSnapshotSource(state: MemberState, point: RestorePlan): 
   return `${formatRestorePoint(point)}. ${describeLostWrites(state, point.time)}`;
 }
 
-/** It uses keys and times, because a recovery reuses or bumps revisions. */
+/**
+ * Describes the loss as a number of keys and a duration. Revision numbers would mislead, because a recovery reuses or
+ * bumps them.
+ */
 function describeLostWrites({ data, differences }: MemberState, time: Date | undefined): string {
   if (typeof data === 'string' || differences === undefined) return 'Later writes are lost.';
   const lostKeys = differences.onlyHere + differences.changed;

@@ -3,7 +3,10 @@ import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type Session } from './session.ts';
 
-/** Returns the operator's command with this restore point, named exactly, and with further options. */
+/**
+ * Returns the operator's `recover` command, with the snapshot id and revision of this restore point and with
+ * `extraOptions` added.
+ */
 export function suggestRecoveryTo(
   { options, repeatedOptions }: Session,
   { snapshot, revision }: RestorePlan,

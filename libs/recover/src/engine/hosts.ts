@@ -65,7 +65,7 @@ function createLocalOperations({ options, report, ask, signal, waits }: Session)
   });
   return new Proxy(operations, {
     get: (_, name: keyof HostOperations) => (argument: never) =>
-      // The operation starts only after its wait is registered, because it may describe that wait at once.
+      // Start the operation only after `waitFor` has registered it, because it may immediately report what it is waiting for.
       waits.waitFor<unknown>(
         THIS_HOST,
         Promise.resolve().then<unknown>(() => operations[name](argument)),

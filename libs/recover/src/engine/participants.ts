@@ -10,7 +10,7 @@ export interface Participant {
   journal: Journal;
   /** Whether the host has the journal yet. Until then nothing on it refers to this recovery. */
   hasJournal: boolean;
-  /** Set while the journal's programs are planned, but not yet on the host. */
+  /** Installs the etcd programs that the recovery needs on this host. Undefined once they are installed. */
   installTools?: (() => Promise<ChosenTools>) | undefined;
 }
 
@@ -69,7 +69,10 @@ export function updateJournals(
   });
 }
 
-/** Returns the words that say where a step happens. The heading of a local plan says it already. */
+/**
+ * Returns " on all hosts" for the description of a step. Without SSH it returns an empty string, because the plan's
+ * heading already says "on this host".
+ */
 export function onAllHosts({ isLocal }: Session): string {
   return isLocal ? '' : ' on all hosts';
 }

@@ -176,7 +176,8 @@ function collectBumpChoices(
   givenPlan: RecoveryPlan | undefined,
 ): RevisionBumpChoices {
   const revisions = hosts.flatMap(({ state: { data, cluster }, journal }) => [
-    // The members that have followed a plan already answer with its new revision, so only this host's own history counts.
+    // With `--recovery-plan`, members that are already recovered report the plan's new revision, so only this host's
+    // own history counts.
     findLiveRevision({ data, cluster: givenPlan === undefined ? cluster : undefined }),
     findJournalRevision(journal),
   ]);

@@ -21,7 +21,10 @@ import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
 
 export interface Undo {
-  /** Undefined if the old data returns unchanged. The undo clears it if the copy fails. */
+  /**
+   * The plan for restoring the old data with a revision bump. Undefined if the old data is moved back unchanged. The
+   * undo clears it if copying the old data fails.
+   */
   undoPlan: UndoPlan | undefined;
   /** The highest revision that the recovered cluster has served. */
   readonly servedRevision: number;
@@ -134,7 +137,8 @@ function chooseRepresentativeJournal(participants: readonly Participant[]): Jour
 }
 
 /**
- * Plans the cluster that is restored from a copy of the old data. There is none without a bump, or unless all old members take part.
+ * Plans the cluster that is restored from a copy of the old data. Returns undefined if there is no revision bump, or if
+ * not all old members take part.
  *
  * @param undone the names of the members that this command undoes
  * @param requestedBump the value of `--bump-revision`

@@ -16,7 +16,7 @@ type Target = Pick<Host, 'name' | 'run'> & { readonly member: RecoverableMember 
 
 /** A program that could restore the snapshot on a host. */
 interface Candidate {
-  /** Undefined for a program that may be built for the host only, and so cannot be asked for its version here. */
+  /** Undefined for a program that may only run on the target host's platform, so that this machine cannot read its version. */
   readonly tool: RestoreTool | undefined;
   /** Puts the program on the host, and returns its path there. */
   readonly install: () => Promise<string>;
@@ -120,7 +120,10 @@ function noToolError(
   );
 }
 
-/** Finds an etcd server program for the target, which gets the donor's if it has none. @returns the function that installs it */
+/**
+ * Finds an etcd server binary for the `target` host. If that host has none, the binary is copied from the `donor` host.
+ * @returns the function that installs it
+ */
 export async function planEtcd(target: Target, donor: Target): Promise<() => Promise<string>> {
   const findEtcdOnHost = async ({ run, member }: Target): Promise<string | undefined> =>
     (await run.findTools({ member, version: member.version })).etcd;

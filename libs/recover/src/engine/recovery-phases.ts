@@ -26,7 +26,10 @@ export interface Recovery {
   readonly participants: readonly Participant[];
   readonly unreachable: readonly UnreachableHost[];
   readonly attached: AttachedFiles;
-  /** Undefined while `--from-member` has not stored it, and once every host has its data and files. */
+  /**
+   * The restore point. Undefined until `--from-member` has stored the member's data as a snapshot, and once every host
+   * has its data and files.
+   */
   readonly point: RestorePlan | undefined;
   readonly isResumed: boolean;
   /** The last known members of the old cluster. */
@@ -67,7 +70,8 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
     what: `start the control plane${hostsSuffix}`,
     act: async () => {
       const { members, revision, bumpRevision } = parseJournalPlan(firstParticipant.journal);
-      // While other members wait for their turn, the control plane of their hosts may still run.
+      // Delete stale leases only if this run recovers all members. Otherwise the control plane may still run on hosts
+      // that are not yet recovered.
       if (members.size === participants.length) {
         const { run, journal } = controlPlaneHosts[0]!;
         await run.deleteStaleLeases({ host: journal.host, revision: revision + bumpRevision });

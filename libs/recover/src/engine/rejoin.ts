@@ -26,7 +26,7 @@ interface MemberHost extends Host {
 
 interface ReturningHost extends MemberHost {
   join: JoinState;
-  /** Set while the program of `join` is not yet on the host. */
+  /** Installs the etcd binary that the join needs. Undefined if it is already on the host. */
   readonly installEtcd: (() => Promise<string>) | undefined;
 }
 

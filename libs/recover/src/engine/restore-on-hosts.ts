@@ -60,7 +60,7 @@ export async function restoreSnapshotOnHosts(
 }
 
 /**
- * Has `write` put a database file on every host, and restores it into a subfolder of etcd's data directory. A failure
+ * Calls `write` to put a database file on every host, and restores that file into a subfolder of etcd's data directory. A failure
  * removes what was prepared.
  */
 export async function restoreOnHosts(

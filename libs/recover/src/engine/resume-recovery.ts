@@ -147,7 +147,7 @@ export async function resumeRecovery(
   };
 }
 
-/** Returns the journal of a host that the interruption kept from getting one. */
+/** Builds a journal for a host that had not received one when the recovery was interrupted. */
 async function createLateJournal(
   host: Host,
   interruptedJournal: Journal,
@@ -209,7 +209,10 @@ async function readMemberLists({ run, journal }: Participant): Promise<Partial<J
   };
 }
 
-/** Says what the interrupted recovery does, if the command contradicts it. An option that is left out contradicts nothing. */
+/**
+ * If the command's options conflict with the interrupted recovery, returns a phrase that says what that recovery does
+ * instead. An omitted option is never a conflict.
+ */
 async function findDifference(session: Session, journal: Journal): Promise<string | undefined> {
   const { options } = session;
   const { choices, way: recoveryMethod } = journal;
@@ -263,7 +266,7 @@ async function isSamePoint(session: Session, journal: Journal): Promise<boolean>
       .snapshot;
     return summary.id === plan.snapshot && summary.revision === plan.revision;
   } catch (error) {
-    // A restore point that does not exist is not the recovery's.
+    // If the requested restore point does not exist, it cannot be the one that the interrupted recovery uses.
     if (isKlosetError(error) && /^(moment|snapshot)\./.test(error.code)) return false;
     throw error;
   }

@@ -35,7 +35,7 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   const verify: Phase = {
     what: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
     act: async () => {
-      // While other hosts wait for their turn, the cluster cannot pass the checks.
+      // Skip the checks while other hosts are not yet recovered, because the cluster cannot pass them.
       if (listWaitingMembers(session, firstParticipant.journal).length > 0) return;
       checks = await verifyCluster(session, {
         hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
@@ -103,7 +103,7 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   return chooseExitCode(session, checks);
 }
 
-/** Returns the members that commands on their own hosts have yet to recover. */
+/** Without SSH, returns the members on whose hosts the operator still has to run `recover`. */
 function listWaitingMembers({ isLocal }: Session, journal: Journal): string[] {
   const { host, before = [] } = journal;
   return isLocal

@@ -52,7 +52,7 @@ interface RecoverReport {
 export interface OwnerStore {
   readonly store: Store;
   readonly ring: KeyRing;
-  /** Opens a snapshot with the guards of a restore. @param reference `latest`, an id or an id prefix */
+  /** Opens a snapshot with the safety checks that a restore applies. @param reference `latest`, an id or an id prefix */
   readonly openSnapshot: (
     reference: string,
     cluster: string | undefined,
@@ -92,7 +92,7 @@ export interface Session extends RecoverRequest {
   readonly requireStore: () => OwnerStore;
 }
 
-/** Starts the notices about long waits. The caller must stop `waits` at the end. */
+/** Creates the session, and starts printing notices when an operation takes long. The caller must stop `waits` at the end. */
 export function startSession(request: RecoverRequest): Session {
   const { options, report, ask, confirm } = request;
   const waitNotices = new WaitNotices(report.note);

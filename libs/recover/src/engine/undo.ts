@@ -230,7 +230,10 @@ async function findRestoredData({ run, journal: { host, id } }: Participant): Pr
   return undefined;
 }
 
-/** A recovery has restored only files if it was cancelled on a replacement host, or if the distribution's own command did the rest. */
+/**
+ * Undoes a recovery that restored only attached files and wrote no journal. That happens if it was cancelled on a
+ * replacement host, or if the distribution's own command restored etcd.
+ */
 async function removeFilesWithoutJournal(session: Session, hosts: readonly Host[]): Promise<0> {
   const files = await Promise.all(hosts.map(({ run }) => run.listRestoredFiles(undefined)));
   if (files.flat().length === 0)

@@ -20,7 +20,10 @@ import { type AttachedFiles, type HostFileSet } from './attached-files.ts';
 import { type MemberHost } from './inspect-members.ts';
 import { type Session } from './session.ts';
 
-/** `kubeadm upgrade` rewrites these, etcd's manifest and the kubelet's configuration. The certificates that it renews remain valid. */
+/**
+ * Matches the control-plane manifests. `kubeadm upgrade` rewrites them, as well as etcd's manifest and the kubelet's
+ * configuration. The certificates that it renews remain valid.
+ */
 const MANIFEST = /\/manifests\/kube-(apiserver|controller-manager|scheduler)\.yaml$/;
 
 export interface VersionFindings {

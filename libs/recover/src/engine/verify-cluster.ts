@@ -6,7 +6,7 @@ import { suggestForSameHosts } from './commands.ts';
 import { type Session, withOpenStore } from './session.ts';
 
 interface VerifyRequest extends Omit<CheckRequest, 'cluster' | 'timeoutMs'> {
-  /** The cluster's name in the store, if `--cluster` may be left out. */
+  /** The cluster's name in the store, used if `--cluster` is not given. */
   readonly clusterName: string | undefined;
 }
 

@@ -63,7 +63,7 @@ export async function checkMember(context: HostContext, journal: Journal): Promi
   });
   if (!(client instanceof EtcdError)) return verifyServingMember(client, journal, context);
   if (isConnectionSettingsError(client)) {
-    // A retry would be refused too, so the API server must not be kept waiting.
+    // etcd would refuse a retry too, so only warn, and let the recovery go on to start the API server.
     report.warn(
       `etcd is running, but it refused the connection, so check it yourself with etcdctl. ${client.message}`,
     );

@@ -20,7 +20,7 @@ export async function findRestoreToolOnHost(
   version: string | undefined,
 ): Promise<RestoreTools> {
   const { member } = await detectEtcdMember(files).catch((error: unknown) => {
-    // The host has several members or none, so no container is trusted.
+    // The host has several etcd members or none, so no container can be identified as etcd's and trusted.
     if (error instanceof HostError) return { member: undefined };
     throw error;
   });

@@ -36,12 +36,12 @@ export async function copyMember(
   report.waitingFor("copying etcd's data");
   await removeTree(copy);
   await mkdir(copy, { mode: 0o700 });
-  // `--force-new-cluster` removes the other members from the copy.
+  // Read the members from the original, because `--force-new-cluster` removes the other members from the copy.
   const members = await readKnownMembers(dataDir, walDir);
   const { mtime } = await stat(path.join(dataDir, 'member', 'snap', 'db'));
   await withOpenFolder(copy, async (place) => {
     const member = path.join(place, 'member');
-    // Links are followed: etcd would write to the member's own files through a copied one.
+    // Copy the targets of symbolic links. Through a copied link, etcd would write to the member's original files.
     const copyOptions = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
     await cp(path.join(dataDir, 'member'), member, copyOptions);
     if (walDir !== undefined) await cp(walDir, path.join(member, 'wal'), copyOptions);

@@ -43,7 +43,7 @@ const MISSING = {
 } as const;
 
 /**
- * Returns the host's member, or where it was searched for.
+ * Returns the host's etcd member. If there is none, returns the locations that were searched.
  *
  * @throws RecoverError `recover.no-member` if a setting is missing; HostError
  */

@@ -18,7 +18,8 @@ import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 const STOP_MS = 180_000;
 const POLL_MS = 250;
 /**
- * When etcd is killed. A leader would spend many seconds on transferring leadership to members that are
+ * How long etcd gets to stop before it is killed with SIGKILL. A leader would spend many seconds on transferring
+ * leadership to members that are
  * stopping too, and its write-ahead log makes a kill safe.
  */
 const ETCD_GRACE_MS = 2000;
@@ -54,7 +55,8 @@ export async function stopEtcdAndControlPlane({
   const start = Date.now();
   let runningProcesses: string[] = [];
   const hasStopped = async (): Promise<boolean> => {
-    // The first round only looks. The pause after it lets the kubelet notice that the manifests are gone.
+    // The first poll only lists the processes and signals none. The pause after it lets the kubelet notice that the
+    // manifests are gone.
     if (runningProcesses.length > 0)
       await terminateStaticPodProcesses(files, heldManifests, Date.now() > start + ETCD_GRACE_MS);
     const users = await describeProcessesUsing(files, await listDatabaseFiles(files, member));
@@ -76,11 +78,12 @@ export async function stopEtcdAndControlPlane({
   });
 }
 
-/** The kernel cuts process names to 15 characters. */
+/** The control-plane processes that can be killed at once. The kernel truncates process names to 15 characters. */
 const STATELESS = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];
 
 /**
- * Ends the processes of the held manifests without waiting for the kubelet. The kubelet gives an API server whose etcd is gone 30 s to
+ * Terminates the processes of the static pods whose manifests were moved away, without waiting for the kubelet. The
+ * kubelet gives an API server whose etcd is gone 30 s to
  * end. And a kubelet that has not reached an API server since it started, as after a reboot without a quorum, stops no pod at all.
  */
 async function terminateStaticPodProcesses(
@@ -162,12 +165,14 @@ async function disableStaticPod(
   manifest: string,
 ): Promise<void> {
   const { active, detected, disabled } = resolveManifestPaths(files, member, manifest);
-  // A manifest that the operator had already moved away is held too, and later started with the others.
+  // A manifest that the operator had already moved away also goes to `HELD_MANIFESTS_FOLDER`, and its pod is later
+  // started with the others.
   const sourcePath = (await pathExists(active)) ? active : detected;
   if (sourcePath === disabled || !(await pathExists(sourcePath))) return;
   await withManifestMoveError(manifest, async () => {
     await mkdir(path.dirname(disabled), { recursive: true, mode: 0o700 });
-    // Keep a manifest that an earlier recovery held and never released, because a new one had replaced it.
+    // An earlier recovery may have left a manifest here, because a new manifest had taken its place. Keep the old one
+    // under another name.
     if (await pathExists(disabled)) await rename(disabled, `${disabled}.${new Date().toISOString()}`);
     await rename(sourcePath, disabled);
   });

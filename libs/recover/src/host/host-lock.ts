@@ -27,7 +27,8 @@ interface LockHolder {
 }
 
 /**
- * Takes the lock. It waits only for a holder whose operator may have lost the connection.
+ * Takes the lock. If another process holds it, this fails as soon as that process's heartbeat changes. Otherwise it
+ * waits, because that process may have lost its connection.
  *
  * @returns the function that releases the lock
  * @throws RecoverError `recover.under-way`
@@ -72,7 +73,7 @@ async function tryListen(address: string, describe: () => LockHolder): Promise<S
   return server;
 }
 
-/** @returns undefined if the holder does not answer, as an earlier release or a busy process does not */
+/** @returns undefined if the lock holder does not answer, for example because it is busy or is an earlier release */
 function askHolder(address: string): Promise<LockHolder | undefined> {
   const answer = json(connect({ path: address, signal: AbortSignal.timeout(ANSWER_MS) }));
   return (answer as Promise<LockHolder>).catch(() => undefined);

@@ -69,7 +69,8 @@ export async function moveIntoSubfolder(folder: string, name: string): Promise<b
     await mkdir(path.join(place, name), { recursive: true, mode: 0o700 });
     await withOpenFolder(path.join(place, name), async (inner) => {
       for (const entry of await listEtcdEntries(place)) {
-        // If the entry was moved before, this one comes from an etcd that was started in the meantime.
+        // If the subfolder already has an entry of this name, the new entry was created by an etcd that started after
+        // the first move.
         if (await pathExists(path.join(inner, entry))) await moveStrayEntryAside(place, entry);
         else await rename(path.join(place, entry), path.join(inner, entry));
       }

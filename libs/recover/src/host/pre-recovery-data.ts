@@ -22,7 +22,8 @@ export async function readPreRecoveryData(files: HostFiles, journal: Journal): P
 }
 
 /**
- * The operator may have deleted the old data. An etcd that finds none would start an empty cluster.
+ * Requires that the data from before the recovery still exists. The operator may have deleted it, and etcd would then
+ * start an empty cluster.
  *
  * @throws RecoverError `recover.nothing-there`
  */

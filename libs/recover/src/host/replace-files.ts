@@ -48,7 +48,10 @@ async function keepRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promis
   );
 }
 
-/** Saves the host's files and installs the backup's. The manifests must be held. It is idempotent. */
+/**
+ * Saves the host's files and installs the backup's. The manifests must already have been moved out of the kubelet's
+ * folder. It is idempotent.
+ */
 export async function replaceFiles(files: HostFiles, journal: Journal): Promise<void> {
   if (journal.replacedFiles === undefined) return;
   if (!(await isFolder(getVersionFolder(files, journal, 'original')))) {
@@ -58,7 +61,10 @@ export async function replaceFiles(files: HostFiles, journal: Journal): Promise<
   await installVersion(files, journal, 'backup');
 }
 
-/** Undoes {@link replaceFiles}, even if that was interrupted. The manifests must be held. */
+/**
+ * Undoes {@link replaceFiles}, even if that was interrupted. The manifests must already have been moved out of the
+ * kubelet's folder.
+ */
 export async function restoreReplacedFiles(files: HostFiles, journal: Journal): Promise<void> {
   if (await isFolder(getVersionFolder(files, journal, 'original')))
     await installVersion(files, journal, 'original');
@@ -76,7 +82,10 @@ function listTargets(files: HostFiles, { host, replacedFiles = [] }: Journal): s
   );
 }
 
-/** The folder appears complete or not at all. */
+/**
+ * Saves the backup's or the host's original files in the state folder. Their folder is renamed into place, so it is
+ * never incomplete.
+ */
 async function saveVersion(
   files: HostFiles,
   journal: Journal,

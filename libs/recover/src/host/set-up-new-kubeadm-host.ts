@@ -92,7 +92,10 @@ export function adaptFilesToNewHost(
   };
 }
 
-/** Issues the host's certificates and its kubelet's kubeconfig with the restored authorities. kubeadm keeps those that exist. */
+/**
+ * Issues the host's certificates and its kubelet's kubeconfig with the restored certificate authorities. kubeadm keeps
+ * any of these files that already exist.
+ */
 export async function issueHostCertificates(
   { files, signal }: HostContext,
   setup: NewHostSetup,

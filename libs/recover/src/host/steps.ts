@@ -101,7 +101,7 @@ const UNDO_STEPS = {
     await removeRestoredFiles(context, journal.id);
   },
   start: async (context, { journal: { host } }): Promise<undefined> => {
-    // etcd would start an empty cluster, and the kubelets would then stop all their pods.
+    // Do not start etcd without data: it would create an empty cluster, and the kubelets would then stop all their pods.
     if (!(await hasMemberFolder(context.files, host))) {
       context.report.warn(`etcd stays stopped: there was no data in ${host.dataDir} before the recovery`);
       return;

@@ -19,7 +19,7 @@ export async function waitForApiServer(
   const isOver = async (): Promise<boolean> => {
     const { ok, text } = await probes.getFromApiServer({ server, path: '/healthz' });
     if (!ok) report.waitingFor(`the API server is not healthy yet: ${text}`);
-    // The certificate in the admin kubeconfig may have expired.
+    // Also stop waiting on HTTP 401, because the certificate in the admin kubeconfig may have expired.
     return ok || text.startsWith('HTTP 401');
   };
   await pollUntil(isOver, { intervalMs: POLL_MS, timeoutMs, onTimeout: () => undefined, signal });

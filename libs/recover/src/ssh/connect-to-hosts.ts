@@ -21,7 +21,7 @@ export interface SshOptions extends Omit<ConnectOptions, 'findProgram'> {
   readonly programArchive: string | undefined;
 }
 
-/** Failures of a login without prompts that a person at the terminal can resolve. */
+/** Errors of a batch-mode ssh login that the operator can resolve by answering a prompt. */
 const NEEDS_PROMPT = /Permission denied|Host key verification failed|Connection closed by UNKNOWN/;
 
 /**
@@ -46,7 +46,8 @@ export async function withSshHosts<Operations extends object, Result>(
     }
   };
   try {
-    // Prompts of several ssh processes would mix on the terminal, so logins that need one follow one by one.
+    // Prompts of several ssh processes would mix on the terminal, so first connect to all hosts without prompts, and
+    // then retry those that need a prompt one at a time.
     await runOnAll(options, names, (name) => connectToHost(name, false));
     for (const name of options.mayPrompt ? names : []) {
       if (NEEDS_PROMPT.test(failures.get(name) ?? '')) await connectToHost(name, true);

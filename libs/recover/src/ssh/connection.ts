@@ -31,7 +31,8 @@ export interface ConnectOptions {
 }
 
 /**
- * Everything else comes from the operator's ssh configuration. A terminal would corrupt the binary protocol, and ssh
+ * The only ssh options that are overridden. All others come from the operator's ssh configuration. A terminal would
+ * corrupt the binary protocol, and ssh
  * refuses a command if the configuration names one too.
  */
 const SSH_OPTIONS = [
@@ -41,7 +42,7 @@ const SSH_OPTIONS = [
   ),
 ];
 
-/** One line with simple quoting, which every login shell passes on. */
+/** The remote command that starts a root shell. It is one line with simple quoting, so that it works in every login shell. */
 const ROOT_SHELL = `sh -c 'if [ "$(id -u)" = 0 ]; then exec sh; else exec sudo -n sh; fi'`;
 
 /** The exit code of ssh for its own failures. */

@@ -8,7 +8,10 @@ import { type ProgramArchive } from './program-archive.ts';
 /** A root shell on a host. The shell reads ahead, so nothing may be sent before it has answered the previous line. */
 export interface RootShell {
   readonly name: string;
-  /** Sends a line or bytes, and returns the next answer that has the marker. @param advice for a session that ends instead */
+  /**
+   * Sends a line or bytes, and returns the next answer that has the marker. @param advice the advice in the error if
+   * the session ends without an answer
+   */
   readonly send: (input: string | Uint8Array, advice: string) => Promise<string>;
   readonly note: (sentence: string) => void;
 }
@@ -52,7 +55,7 @@ export async function installProgram(
   );
 }
 
-/** The answer is `installed`, the free space in kB, or why the folder cannot be used. */
+/** Returns a shell script that prints `installed`, the free space in kB, or why the folder cannot be used. */
 function formatProbe(parentPath: string, folderPath: string): string {
   const [parent, folder] = [shellCommand([parentPath]), shellCommand([folderPath])];
   const probe = `${parent}/probe-$$`;
@@ -69,7 +72,10 @@ function formatIsComplete(folder: string): string {
   return `{ [ -x ${folder}/lib/node ] && [ -f ${folder}/lib/etcd-kloset.js ]; }`;
 }
 
-/** Two operators can copy at once, because a host is locked only by the running program. So each shell has its own draft. */
+/**
+ * Uploads and unpacks the program. Each shell uses its own temporary folder, because the host is locked only once the
+ * program runs, so two operators can upload at once.
+ */
 async function copyProgram(
   { name, send, note }: RootShell,
   program: ProgramArchive,

@@ -6,7 +6,7 @@ import { tuneGcForStreaming } from '@etcd-kloset/snapshot-io';
 import { removeTree } from '@etcd-kloset/restore';
 
 const BLOCK_BYTES = 4 * 1024 * 1024;
-/** Keeps a link with a long round trip busy. */
+/** Several blocks are sent at once, to keep a high-latency connection busy. */
 const BLOCKS_IN_FLIGHT = 3;
 
 function compress(bytes: Uint8Array): Promise<Buffer> {
@@ -87,7 +87,7 @@ export async function sendFile(
   const pendingSends: Promise<void>[] = [];
   for await (const block of cutIntoBlocks(parts)) {
     const pendingSend = sendBlock(block).then(() => onProgress?.(block.offset + block.bytes.length));
-    // Its failure is thrown when its turn comes.
+    // Prevent an unhandled rejection. A failure is thrown later, when this promise is awaited.
     pendingSend.catch(() => undefined);
     if (pendingSends.push(pendingSend) >= BLOCKS_IN_FLIGHT) await pendingSends.shift();
   }

@@ -44,7 +44,10 @@ interface Source {
   readonly state: AuthState | undefined;
 }
 
-/** An etcd that has lost its data is backed up without users, so the search continues through this many snapshots. */
+/**
+ * How many snapshots are searched for one with users. The newest may have none, because an etcd that has lost its data
+ * is backed up without users.
+ */
 const MAX_SEARCHED = 100;
 const MAX_NAMED = 5;
 

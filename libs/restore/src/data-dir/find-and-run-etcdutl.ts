@@ -163,7 +163,8 @@ export async function runTool(
 }
 
 /**
- * Removes the variables of etcd's tools, because etcdctl fails if a setting is given as both a flag and a
+ * Returns the environment without the inherited ETCD_*, ETCDCTL_* and ETCDUTL_* variables, because etcdctl fails if a
+ * setting is given as both a flag and a
  * variable.
  */
 function buildToolEnvironment(): NodeJS.ProcessEnv {

@@ -33,7 +33,7 @@ export interface DataDirOptions {
   readonly initialAdvertisePeerUrls?: string | undefined;
   /** 0 disables the bump. Default: `computeSafeBump` for a Kubernetes snapshot, and no bump otherwise. */
   readonly bumpRevision?: number | undefined;
-  /** The default bump ends above this revision: see `findRevisionToExceed`. */
+  /** The default bump raises the revision above this one: see `findRevisionToExceed`. */
   readonly highestRevision?: number | undefined;
   /** Default: true whenever the revision is bumped, because etcdutl requires both together. */
   readonly markCompacted?: boolean | undefined;

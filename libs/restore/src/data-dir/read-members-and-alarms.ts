@@ -111,7 +111,10 @@ interface RaftRecord {
   readonly pattern: RegExp;
 }
 
-/** In the log the value follows the key directly. In a raft snapshot it is a JSON string after some numbers. */
+/**
+ * Matches the name that a member has published. In the raft log the value follows the key directly. In a raft snapshot
+ * it is a JSON string after some numbers.
+ */
 const PUBLISHED_NAME: RaftRecord = {
   start: Buffer.from('/0/members/'),
   pattern: /^\/0\/members\/([0-9a-f]+)\/attributes[^]{0,300}?\{\\?"name\\?":\\?"([^"\\]+)/,
@@ -144,7 +147,7 @@ export async function correctMembersFromRaft(
   if (members.every(({ name, learner }) => name !== '' && !learner)) return members;
   const names = new Map<string, string>();
   const voters = new Set<string>();
-  // Snapshots come first, because the log continues from them.
+  // Read the raft snapshots first, because the raft log continues from them.
   for (const [folder, end] of [
     [path.join(dataDir, 'member', 'snap'), '.snap'] as const,
     [walDir, '.wal'] as const,

@@ -83,7 +83,7 @@ export async function restoreFileToDataDir(
           ...(hasChecksum ? [] : ['--skip-hash-check']),
         ];
         await runTool(tool.path, args, observer.signal);
-        // Install the log first, because an etcd that finds a database without one would start a new log.
+        // Move the write-ahead log into place first, because an etcd that finds a database without one would start a new log.
         const takeLogBack =
           separateWalDir === undefined || log === undefined
             ? undefined

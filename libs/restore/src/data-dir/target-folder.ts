@@ -144,7 +144,7 @@ export async function resolveWalFolder(givenPath: string, dataDir: TargetFolder)
  * place by renaming, so a killed restore leaves nothing that etcd would start from.
  */
 export async function createStagingFolder({ path: folder, exists }: TargetFolder): Promise<string> {
-  // Inside an existing folder, since that may be a mount point.
+  // If the target exists, create the staging folder inside it, because the target may be a mount point.
   return createPrivateFolder(exists ? folder : path.dirname(folder));
 }
 

@@ -164,7 +164,10 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
   };
 }
 
-/** Writes a drop-in file whose name sorts last, because the last file takes precedence. */
+/**
+ * Returns a shell command that writes the line to a drop-in configuration file. The file's name sorts last, because the
+ * last file takes precedence.
+ */
 function joinCommand(program: string, line: string): string {
   const folder = `/etc/rancher/${program}/config.yaml.d`;
   return `mkdir -p ${folder} && echo '${line}' > ${folder}/zz-restored.yaml`;

@@ -31,7 +31,7 @@ function buildRestoreRunManifest(fields: RestoreRunFields): string {
 }
 
 /**
- * Writes each value as JSON. A text therefore stays on its line, where it cannot end a here-document, and
+ * Writes each value as JSON. A string therefore stays on one line, where it cannot end a here-document, and
  * YAML cannot read a name such as `no` or `123` as another type.
  */
 function formatFields(indent: string, fields: Record<string, string | number | undefined>): string[] {

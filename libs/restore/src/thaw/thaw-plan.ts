@@ -27,7 +27,7 @@ interface WantedParts {
   readonly attachments: boolean;
 }
 
-/** Lists all chunks that a snapshot needs. Its record has them unencrypted, so no key is required. */
+/** Lists all chunks that a snapshot needs. The list in its record is not encrypted, so no key is required. */
 export function listRecordChunks({ needs }: Pick<PlainRecord, 'needs'>): WantedChunks {
   return new Map(needs.filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]));
 }

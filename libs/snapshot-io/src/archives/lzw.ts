@@ -46,7 +46,7 @@ class LzwDecoder {
   #bits = 0;
   #bitCount = 0;
 
-  /** Whether the next string may not fit. */
+  /** Whether the output buffer may be too full for the next decoded string. */
   get isFull(): boolean {
     return this.#filledBytes > PART_BYTES - LONGEST;
   }

@@ -21,7 +21,7 @@ export async function writeTar(
   const pendingWrite = (async () => {
     for await (const part of archive) await write(part as Uint8Array);
   })();
-  // Its failure is thrown by `add`, or at the end.
+  // Avoid an unhandled rejection. A write error is thrown later, by `add` or by the final await.
   pendingWrite.catch(() => undefined);
   async function add({ bytes, ...header }: TarFile): Promise<void> {
     const failure = await new Promise((resolve) => {

@@ -265,8 +265,8 @@ export function isEncrypted(bytes: Uint8Array, start: number, end: number): bool
  */
 export function parseEncryptionPrefix(bytes: Uint8Array, path: Span, value: Span): EncryptedValues {
   const prefix = toLatin1(bytes, value.start, Math.min(value.end, value.start + MAX_ENCRYPTION_PREFIX_BYTES));
-  // If the prefix is malformed, report `unknown`. No part of a value may enter the record, which weaker keys
-  // can read.
+  // If the prefix is malformed, report `unknown`. No part of a value may enter the record, which can be read without
+  // the owner key.
   const [, provider = UNKNOWN, name = UNKNOWN] = WHOLE_PREFIX.exec(prefix) ?? [];
   const resource = toLatin1(bytes, path.start, path.end).split('/', 1)[0] ?? '';
   return { provider, key: name, resource };
@@ -284,7 +284,7 @@ export function startsWith(bytes: Uint8Array, start: number, end: number, prefix
   return true;
 }
 
-/** One character for each byte. */
+/** Decodes a byte range as Latin-1, which gives one character for each byte. */
 function toLatin1(bytes: Uint8Array, start: number, end: number): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1', start, end);
 }

@@ -77,7 +77,7 @@ export class PageScanner {
     if (position === 0) this.#detectPageSize(bytes);
     if (this.#hasInvalidMeta) return;
     const size = this.#pageSize;
-    // Where the open leaf starts in `bytes`. It is 0 if the leaf began in an earlier call.
+    // The offset in `bytes` of the leaf whose overflow pages are still arriving. It is 0 if the leaf began in an earlier call.
     let openAt = 0;
     for (let byteOffset = 0; byteOffset + size <= bytes.length; byteOffset += size) {
       const id = (position + byteOffset) / size;
@@ -87,7 +87,7 @@ export class PageScanner {
         if (--this.#openPage.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, byteOffset + size);
         continue;
       }
-      // A valid page header inside the open leaf's overflow means that the leaf was freed and its pages
+      // A valid page header where a leaf's overflow page was expected means that the leaf was freed and its pages
       // reused.
       this.#openPage = undefined;
       const page = bytes.subarray(byteOffset, byteOffset + size);
@@ -250,7 +250,7 @@ export class RowDigester {
   }
 }
 
-/** Divides the page size of every platform that etcd runs on. */
+/** The number of bytes per checksum. The page size of every platform that etcd runs on is a multiple of it. */
 const UNIT = 4096;
 const NONE = 0;
 

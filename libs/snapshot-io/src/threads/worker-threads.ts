@@ -34,7 +34,7 @@ interface PendingJob {
   readonly reject: (error: unknown) => void;
 }
 
-/** Two jobs keep a thread busy. More would only hold more memory. */
+/** Two outstanding jobs are enough to keep a thread busy. More would only hold more memory. */
 const JOBS_PER_THREAD = 2;
 
 /** Below this size, hashing a stream takes less time than starting a thread for it. */
@@ -70,7 +70,8 @@ export class WorkerThreads {
 
   /**
    * @param maxThreads the maximum number of threads
-   * @param jobsPerThread how many jobs a thread gets before another is started; a start takes longer than one chunk
+   * @param jobsPerThread how many jobs a thread gets before another is started; starting a thread takes longer than
+   *   processing one chunk
    */
   constructor(maxThreads: number, jobsPerThread = JOBS_PER_THREAD) {
     this.most = maxThreads;

@@ -111,7 +111,7 @@ async function verifyLockEnforcement(
     0,
     async (abortSignal) =>
       azure.container.getProperties({ abortSignal }).catch((error: unknown) => {
-        // A SAS token for a container may not read the container's own properties.
+        // A SAS token for a container is not allowed to read the container's own properties.
         if (getHttpStatus(error) === 403) return undefined;
         throw error;
       }),

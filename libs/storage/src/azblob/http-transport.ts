@@ -62,7 +62,8 @@ export const identityTransport: PipelineClient = {
     const timeout = AbortSignal.timeout(request.timeout || TOKEN_TIMEOUT_MS);
     const response = await outboundFetch(request.url, {
       method: request.method,
-      // The SDK would accept compression, which only its own transport undoes.
+      // Request an uncompressed response. The SDK's headers would allow compression, but only the SDK's own transport
+      // decompresses.
       headers: { ...request.headers.toJSON(), 'accept-encoding': 'identity' },
       body: (request.body as string | undefined) || null,
       signal:

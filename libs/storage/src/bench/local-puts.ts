@@ -21,7 +21,7 @@ const rounds = 3;
 
 interface Flushes {
   count: number;
-  /** The total milliseconds that all lanes waited for flushes. */
+  /** The total milliseconds that all concurrent puts waited for flushes. */
   waited: number;
 }
 

@@ -22,8 +22,8 @@ export interface FileTree {
   readonly cleanup: BackgroundCleanup;
   /**
    * Throws `storage.missing` unless the root is still the folder that was opened. It is called whenever
-   * something is not found, so that an unmounted disk is not mistaken for an empty store and nothing is
-   * acknowledged in its mount point.
+   * something is not found, so that an unmounted disk is not mistaken for an empty store and no write to its empty
+   * mount point is reported as successful.
    */
   assertRootUnchanged(): Promise<void>;
 }

@@ -134,7 +134,7 @@ export async function deleteObject(tree: FileTree, name: string): Promise<void> 
   }
 }
 
-/** A concurrent put creates the folder again. */
+/** Removes a folder if it is empty. This is safe during a concurrent put, which creates the folder again. */
 export async function removeEmptyFolder(tree: FileTree, prefix: string): Promise<void> {
   const folder = path.join(tree.root, prefix.slice(0, -1));
   if (prefix === '' || !(await tree.folders.exists(folder))) return;

@@ -108,7 +108,7 @@ export async function readFileSystemClock(tree: FileTree): Promise<Date> {
   });
 }
 
-/** Far longer than any put takes. */
+/** The age at which a leftover temporary file is removed. It is far longer than any put takes. */
 const keepForMilliseconds = 3 * 24 * 3600 * 1000;
 
 /**

@@ -99,8 +99,8 @@ const ECHOING_COMMANDS: readonly unknown[] = ['PutObjectCommand', 'GetObjectComm
 
 /**
  * Falls back from the checksum headers that S3 added in 2022 to Content-MD5 if a server rejects or ignores
- * them. The first request with such headers decides. A server that supports them echoes the checksum, so
- * detection is free. A server that rejects them costs one extra request.
+ * them. The first request with such headers decides. A server that supports them echoes the checksum, so detection
+ * needs no extra request. A server that rejects them costs one extra request.
  *
  * @returns a getter for the checksum that the server verifies, which is undefined until known
  */

@@ -105,7 +105,7 @@ async function interpretThawError(
   const { state, storageClass } = parseRetrievalState(answer, s3.clock.now());
   if (state === 'hot') return 'readable';
   if (state === 'thawing') return 'under-way';
-  // Retrieval moves such an object back to the frequent-access tier, so S3 rejects a number of days.
+  // Retrieval moves an Intelligent-Tiering object back to the frequent-access tier, so S3 rejects a number of days.
   return storageClass === INTELLIGENT_TIERING ? 'stays-for-good' : undefined;
 }
 

@@ -9,7 +9,8 @@ export async function addS3Endpoint(url: string): Promise<string> {
   const server = URL.parse(endpoint);
   // An address can hold only the origin of a server.
   if (server?.pathname !== '/') return url;
-  // An endpoint in the address changes the default style, so the present style is stated.
+  // An endpoint in the address makes path-style requests the default. Add `path-style=false` if that would change the
+  // current addressing style.
   const keepsStyle = isPathStyle || /[?&]path-style=/.test(address.url);
   const query = buildCanonicalAddress('', {
     endpoint: server.origin,

@@ -119,7 +119,10 @@ async function readArchiveConfigurations(
   }
 }
 
-/** Adds to a rule that moves objects to INTELLIGENT_TIERING the archive transitions that follow from it. */
+/**
+ * Returns the rule. If it moves objects to INTELLIGENT_TIERING, this adds a rule for each bucket configuration that
+ * later archives those objects.
+ */
 function withArchiveTransitions(
   rule: LifecycleRule,
   place: string,

@@ -111,7 +111,7 @@ async function listVersionIds(
   }
 }
 
-/** Compliance is never weakened to governance. */
+/** Keeps the mode of an existing lock, so that compliance mode is never weakened to governance mode. */
 function chooseLockMode({ address }: S3Connection, lock: LockState | undefined): LockTerms['mode'] {
   if (lock?.mode === 'compliance' || lock?.mode === 'governance') return lock.mode;
   return address.lock?.mode ?? 'governance';

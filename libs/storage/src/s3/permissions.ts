@@ -38,7 +38,8 @@ function describePermissions(commandName: string, input: object): string {
   const command = commandName.replace(/Command$/, '');
   const action = ACTIONS[command] ?? command;
   const { VersionId: version, ObjectLockMode: lockMode } = input as Record<string, unknown>;
-  // AWS checks only the action for versions, whereas MinIO checks the plain action.
+  // For a request with a version id, AWS checks only the action that ends in `Version`, whereas MinIO checks the action
+  // without that suffix.
   if (version !== undefined && ['GetObject', 'DeleteObject'].includes(action))
     return `s3:${action} and s3:${action}Version`;
   return lockMode === undefined ? `s3:${action}` : `s3:${action} and s3:PutObjectRetention`;

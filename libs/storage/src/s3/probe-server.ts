@@ -3,7 +3,7 @@ import { describeError } from '@etcd-kloset/errors';
 import { type Storage } from '../storage.ts';
 import { isStorageError, StorageError } from '../storage-error.ts';
 
-/** In byte order. The first one gets the storage class of chunks. */
+/** The names of the test objects, in byte order. The first one gets the storage class of chunks. */
 const NAMES = ['a/chunks/a', 'b/a', 'b/b', 'c'];
 const CONTENTS = Buffer.from('etcd-kloset');
 /** Backups refuse to commit if clocks differ by more. */

@@ -112,7 +112,7 @@ export function toStats(attrs: SftpStats, inode: number, device = 0): Stats {
   const stats: Partial<Stats> = {
     size: attrs.size,
     mode: attrs.mode,
-    // A server that reports no times appears to have a clock that is far off.
+    // If the server reports no modification time, use 0. Its clock then appears to be far off.
     mtimeMs: ((attrs.mtime as number | undefined) ?? 0) * 1000,
     dev: device,
     ino: inode,

@@ -67,8 +67,9 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
   }
 
   /**
-   * Tests whether the file system supports hard links, because FAT and missing permissions give the same
-   * status. Permissions cannot be the cause next to a file that was just created.
+   * Tests whether the file system supports hard links, because a file system without them, such as FAT, gives the same
+   * status as missing permissions. The test link is made next to a file that was just created, so permissions cannot
+   * make it fail.
    */
   async function supportsLinks(connection: SftpConnection, existing: string): Promise<boolean> {
     const path = newTemporaryPath({ temporaryFolder: dirname(existing) });

@@ -27,12 +27,13 @@ export interface SshTarget {
   readonly port: string;
 }
 
-/** `Match exec` can run any command. */
+/** The timeout for `ssh -G`. It is needed because `Match exec` in the configuration can run any command. */
 const TIMEOUT_MS = 10_000;
 
 /**
  * Evaluates `~/.ssh/config` with `ssh -G`, which connects to nothing. `Include`, `Match` and patterns therefore mean
- * exactly what they mean to ssh. A file that cannot be evaluated is no error, because the address may be complete.
+ * exactly what they mean to ssh. A file that cannot be evaluated is not an error, because the store address may already
+ * have all required settings.
  */
 export async function readSshConfig(
   { host, user, port }: SshTarget,

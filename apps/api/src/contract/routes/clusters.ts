@@ -199,7 +199,7 @@ const clusterSchema = z
   .meta({ id: 'Cluster' });
 export type ClusterView = z.infer<typeof clusterSchema>;
 
-/** The fields that only answers have. A request may repeat them, so that a cluster can be read, edited and sent back. */
+/** The fields that occur only in responses. A request may repeat them, so that a cluster can be read, edited and sent back. */
 const READ_ONLY = Object.keys(clusterSchema.shape).filter((key) => !(key in clusterRequestSchema.shape));
 const ignoredField = z.unknown().optional().meta({ readOnly: true, description: 'Ignored.' });
 

@@ -37,7 +37,7 @@ export const keyValueQuery = (
           },
         }),
       ),
-    // Every request is recorded in the audit log, so it is not repeated.
+    // Never refetch automatically, because every request adds an entry to the audit log.
     staleTime: 'static',
   });
 

@@ -65,7 +65,7 @@ function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectVie
   return (
     <>
       <Group gap="sm">
-        {/* A diff shows the damage, so the button beside it restores the version from before. */}
+        {/* The user opens a diff to see an unwanted change, so the button then restores the version before that change. */}
         <Button disabled={key.base64} onClick={() => setRestoring(isDiff ? previousPoint : shownPoint)}>
           {isDiff ? 'Restore the version before this change' : 'Restore this version'}
         </Button>

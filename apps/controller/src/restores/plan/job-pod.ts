@@ -54,7 +54,10 @@ export async function chooseJobPod(
   throw unsupportedFailure(`A dry run of the restore's Jobs failed. ${describeError(refusal)}`);
 }
 
-/** Returns the ids of etcd's process, or undefined for a tenant. A running pod shows those that the platform or the image chose. */
+/**
+ * Returns the user and group IDs of the etcd process, or undefined for a tenant restore. A running pod shows the IDs
+ * that the platform or the image chose.
+ */
 function identifyEtcd({ set, member, pods = [] }: Partial<InspectedVolumes>): SecurityContext | undefined {
   if (set === undefined || member === undefined) return undefined;
   const { name } = member.container;

@@ -26,7 +26,7 @@ export function requireRestartable(
     );
   }
   if (spec.replicas === 1) return;
-  // Bitnami's image does this whenever it starts without a quorum.
+  // With ETCD_DISASTER_RECOVERY, Bitnami's image restores its own last snapshot whenever it starts without a quorum.
   if (
     container.env?.some(
       ({ name, value = '' }) => name === 'ETCD_DISASTER_RECOVERY' && /^(yes|true|1)$/i.test(value),
@@ -64,7 +64,10 @@ export function requireRestartable(
     );
 }
 
-/** A script's content is unknown, so etcd's container may only sleep. A sidecar's hook counts if it mentions etcd. */
+/**
+ * A script's content is unknown, so any preStop hook of the etcd container is unsafe unless it only sleeps. A sidecar's
+ * hook is unsafe if it mentions `etcd` or `member`.
+ */
 function hasRiskyHook({ lifecycle }: Container, runsEtcd: boolean): boolean {
   const hook = lifecycle?.preStop;
   if (hook === undefined || hook.sleep !== undefined) return false;

@@ -115,7 +115,7 @@ export async function inspectVolumes(
   };
 }
 
-/** Asks each product in the table whether the StatefulSet is its own. */
+/** Finds the control plane product in `KINDS` that manages the StatefulSet, and returns what it must pause and stop. */
 async function planProductSteps(
   kube: KubeRequests,
   set: StatefulSet,
@@ -207,7 +207,7 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
       : await kube.find<Volume>(buildVolumePath(existingClaim.spec.volumeName));
   const { metadata, spec } = existingClaim ?? claimTemplate;
   const { accessModes, resources, storageClassName, volumeAttributesClassName, selector } = spec;
-  // A claim can name any volume. Only a volume that names the claim in return is this namespace's.
+  // A claim can name any volume. The volume belongs to this namespace only if its `claimRef` points back to the claim.
   const boundVolume =
     existingClaim !== undefined && volume?.spec.claimRef?.uid === existingClaim.metadata.uid
       ? volume

@@ -16,14 +16,17 @@ import {
 } from './step.ts';
 
 const PIN_DAYS = 30;
-/** How long a run waits for the backup services to react. The old volumes protect it without them. */
+/**
+ * How long a run waits for the backup services to react. The run can continue without them, because the old volumes
+ * keep the previous data.
+ */
 const WAIT_MS = 60_000;
-/** While the clients are stopped, the pin is only queued. */
+/** The timeout of the pin request while the clients are stopped. It is short, because the pin only needs to be queued. */
 const QUEUE_PIN_MS = 2000;
 
 interface Progress {
   readonly backup: BackupRecord;
-  /** Set until the backup has ended. */
+  /** What the backup is waiting for. It is undefined once the backup has ended. */
   readonly waitsFor?: string;
   /** Set while the backup waits for a worker or for another attempt. */
   readonly isStalled?: boolean;
@@ -107,7 +110,10 @@ export const takeSafetyBackup: Step = async (context) => {
   return doneResult(`The ${kind} ${snapshot} has the state before the restore.`, { safetyBackup });
 };
 
-/** Such a cluster has accepted no write since the backup of its users, so a second backup would only prolong the outage. */
+/**
+ * A cluster that still has no quorum has accepted no write since the backup in the ReadUsers step, so a second backup
+ * would only prolong the outage.
+ */
 async function isStillWithoutQuorum(context: StepContext): Promise<boolean> {
   const {
     api,
@@ -238,7 +244,7 @@ async function attemptBackup(
   };
 }
 
-/** The expiry follows from the approval, so that a repeated request changes nothing. */
+/** The pin's expiry is computed from the approval time, so that a repeated request changes nothing. */
 async function pinBackup(
   context: StepContext,
   snapshot: string,

@@ -2,7 +2,10 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { isNodeLost } from '../../kube/nodes.ts';
 import { buildObjectPath, type Pod } from '../../kube/workloads.ts';
 
-/** The kubelet kills a pod at its `deletionTimestamp`. One that remains this much longer hangs, usually on its disk. */
+/**
+ * The kubelet kills a pod at its `deletionTimestamp`. A pod that still exists this long afterwards is stuck, usually on
+ * its disk.
+ */
 const OVERDUE_MS = 30_000;
 
 export async function deletePod(kube: KubeRequests, { metadata }: Pod, options: object = {}): Promise<void> {

@@ -30,7 +30,8 @@ export async function runJob(context: StepContext, description: JobDescription):
   const endCondition = job?.status?.conditions?.find(
     ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
   );
-  // The Job comes first, because `removeJobs` finds a ticket only through its Job. The pod waits for the Secret.
+  // The Job is created before the Secret with its download ticket, because `removeJobs` finds a ticket only through its
+  // Job. The pod waits for the Secret.
   if (job === undefined) await kube.create(buildObjectPath('Job', namespace), buildJob(context, description));
   if (endCondition === undefined) await provideTicket(context, name, description.download);
   if (job === undefined) return waitingResult(`The Job ${name} is starting.`);
@@ -108,7 +109,7 @@ export async function removeJobs({ kube, namespace, run, plan }: StepContext): P
       });
   }
   const pods = (await kube.list<Pod>(buildObjectPath('Pod', namespace), selector)).items;
-  // A tenant's Job that survived on a lost node could still write keys.
+  // The pods of a tenant restore are never force-deleted, because one that survived on a lost node could still write keys.
   if (plan.destination.tenant === undefined) for (const pod of pods) await forceOutIfStuck(kube, pod);
   const [remainingObject] = [...pods, ...jobs];
   return remainingObject === undefined

@@ -39,7 +39,7 @@ export function doneResult(message: string, record?: StepResult['record']): Step
   return { isDone: true, message, record };
 }
 
-/** Ends a step that did not get its result, although the run can go on. */
+/** Ends a step that did not succeed with a warning, and lets the run continue. */
 export function warningResult(message: string, record?: StepResult['record']): StepResult {
   return { isDone: true, isWarning: true, message, record };
 }
@@ -53,7 +53,7 @@ export function waitingResult(message: string, record?: StepResult['record']): S
   return { isDone: false, message, record };
 }
 
-/** Done if all results are. Otherwise it waits for the first that is not. */
+/** Returns the first unfinished result, or a finished result with `message` if there is none. */
 export function combineResults(results: readonly StepResult[], message: string): StepResult {
   return results.find(({ isDone }) => !isDone) ?? doneResult(message);
 }

@@ -27,7 +27,7 @@ export const startClients: Step = async ({ kube, plan: { destination } }) => {
   return doneResult(describeWorkloads('Started', destination.clients));
 };
 
-/** It comes after the operator is resumed, because a client may need the operator to recreate its etcd user. */
+/** This step runs after the operator is resumed, because a client may need the operator to recreate its etcd user. */
 export const awaitClients: Step = async ({ kube, run, plan: { destination } }) => {
   if (run.metadata.deletionTimestamp !== undefined)
     return doneResult('The run was deleted, so it does not wait for the clients.');
@@ -148,7 +148,7 @@ function describeWorkloads(verb: string, workloads: readonly Scalable[]): string
 
 const MAX_NAMED = 5;
 
-/** A shared etcd can have hundreds of tenants. */
+/** Lists only the first few names, because a shared etcd can have hundreds of tenants. */
 export function formatList(names: readonly string[]): string {
   return (
     names.slice(0, MAX_NAMED).join(', ') +

@@ -34,7 +34,10 @@ export function toFindings(
   });
 }
 
-/** With `url:redis://…` the value has become part of the key. */
+/**
+ * Without a space after the colon, as in `url:redis://…`, YAML reads the value as part of the key. The message
+ * therefore does not show the key.
+ */
 const INVALID_KEY = 'has an invalid key. Is there a space after every colon?';
 
 function isPrintableKey(key: string): boolean {

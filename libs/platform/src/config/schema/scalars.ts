@@ -40,7 +40,7 @@ function scalarSchema<Value, Given>({ read, json }: ScalarKind<Value>): z.ZodTyp
   return schema as unknown as z.ZodType<Value, Given>;
 }
 
-/** For editors and Helm, which cannot call the parser. */
+/** The duration pattern in the published JSON Schema. Editors and Helm use it, because they cannot call the parser. */
 const DURATION = /^(\d+(\.\d+)?(ms|s|m|h|d|w))+$/;
 /** The parser is slow on very long text. */
 const LONGEST_DURATION = 64;
@@ -71,7 +71,7 @@ function tryParseDuration(text: string): number | undefined {
 const SIZE_BYTES = { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 } as const;
 const SIZE = /^(\d{1,12})(B|KiB|MiB|GiB|TiB)$/;
 
-/** `256MiB`, `2GiB`: bytes. */
+/** A size such as `256MiB` or `2GiB`, parsed into bytes. */
 export function byteSizeSchema(min: string, max: string): z.ZodType<number, string> {
   const [minBytes, maxBytes] = [tryParseByteSize(min)!, tryParseByteSize(max)!];
   return scalarSchema({
@@ -133,7 +133,7 @@ interface TextRules {
   readonly problemOf?: (text: string) => string | undefined;
 }
 
-/** One line, not empty. */
+/** A schema for a non-empty, single-line string. */
 export function textSchema({ longest = 4096, pattern, otherwise, problemOf }: TextRules = {}): z.ZodType<
   string,
   string

@@ -139,5 +139,8 @@ function findAddressProblem(url: string): string | undefined {
   return detectStoreKind(url) === undefined ? `is neither a folder nor a URL with ${SCHEMES}` : undefined;
 }
 
-/** The storage backend of a URL, or undefined for an unsupported scheme. This compiles only if every backend has queues. */
+/**
+ * The storage backend of a URL, or undefined for an unsupported scheme. The type annotation makes compilation fail if a
+ * storage backend is not a `DestinationKind`, and so has no job queues.
+ */
 export const detectStoreKind: (url: string) => DestinationKind | undefined = detectStorageKind;

@@ -81,7 +81,10 @@ const KEYS_OF_FORMATS = [
   ['every', 'heartbeat', false],
 ] as const;
 
-/** Mistakes between the keys of one webhook: the key, and the end of a sentence that begins with it. */
+/**
+ * Finds missing, conflicting and invalid settings of one webhook. Each result is a setting's key and a message to print
+ * after that key.
+ */
 export function findWebhookMistakes(webhook: Webhook): [key: string, message: string][] {
   const { format, url, urlFile } = webhook;
   const mistakes: [string, string][] = [];
@@ -116,7 +119,7 @@ export function findWebhookUrlProblem(url: string, format: Format): string | und
     : 'has a user or a password in it: use email.user and email.passwordFile';
 }
 
-/** The files that a webhook names, by their keys. */
+/** The paths of a webhook's secret files, keyed by the name of the setting. */
 export function listWebhookFiles(
   webhook: Pick<Webhook, 'urlFile' | 'secretFile' | 'routingKeyFile' | 'headersFile'> & {
     readonly email?: { readonly passwordFile?: string | undefined } | undefined;

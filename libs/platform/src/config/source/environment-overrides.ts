@@ -34,7 +34,8 @@ export const VARIABLE_ALIASES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Variables that start like a section's but match no setting, which is probably a typo. Other variables with
+ * Finds environment variables that have the prefix of a configuration section but match no setting. They are probably
+ * typos. Other variables with
  * our prefix belong to the CLI.
  */
 export function findUnknownVariables(settings: readonly Setting[], names: readonly string[]): string[] {
@@ -51,7 +52,7 @@ export function findUnknownVariables(settings: readonly Setting[], names: readon
 /** The path of `redis-server` for the embedded mode is a known variable but not a setting. */
 const NON_SETTING_VARIABLES = new Set(['ETCD_KLOSET_REDIS_SERVER']);
 
-/** Settings with two forms. A variable for one form replaces both forms in the file. */
+/** Pairs of keys that configure the same setting. An environment variable for either key overrides both keys in the file. */
 const ALTERNATIVE_FORMS = [
   ['redis.url', 'redis.urlFile'],
   ['workers.maintenance.stores', 'workers.keeper.stores'],

@@ -28,7 +28,7 @@ export interface Source {
   positionOf(path: Path): { readonly line: number; readonly column: number } | undefined;
 }
 
-/** Parses YAML 1.2 with merge keys (`<<`), and puts variables of the environment into its texts. */
+/** Parses YAML 1.2 with merge keys (`<<`), and substitutes environment variables in its string values. */
 export function parseYamlSource(text: string, variables: Variables): Source {
   const lines = new LineCounter();
   const document = parseDocument(normalizePastedText(text), {
@@ -155,7 +155,7 @@ function findOffset(document: Document, path: Path): number | undefined {
   return offset;
 }
 
-/** The parser's own messages may echo the input, which may be a secret. */
+/** Returns a fixed message for the error code, because the parser's own messages may quote input that is a secret. */
 function formatSyntaxMessage(code: ErrorCode): string {
   const messageByCode: Partial<Record<ErrorCode, string>> = {
     DUPLICATE_KEY: 'This key appears twice.',
